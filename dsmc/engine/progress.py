@@ -64,6 +64,11 @@ class Effort(NamedTuple):
     #: Whether a symbolic search in C has many regions in one shape, or mostly waits for Python.
     is_fragmented: bool = False
 
+    @property
+    def work(self) -> float:
+        """The work of a symbolic search."""
+        return self.solving + SYMBOLIC_TRANSITION * self.transitions
+
 
 class WideProgress(Progress):
     """Progress of a search whose transitions alone do not show its effort."""

@@ -13,11 +13,10 @@ from dsmc.search.symbolic.escapes.audit import audit_solution
 from dsmc.search.symbolic.escapes.forward import ForwardSpace
 from dsmc.search.symbolic.escapes.ranks import Rank
 from dsmc.search.symbolic.escapes.solving import Attempt, Question, solve
-from tests.support.specs.debts import DEBTS, write_debt
+from tests.support.specs.debts import DEBTS, REMEMBER, write_debt
 
 DUE = "Shop.due"
 PAY = "timeout pay when due > 0 { due := 0 }\n"
-REMEMBER = "timeout pay when due > 0 { spare := due; due := 0 }\n"
 
 
 class Debt:

@@ -4,6 +4,7 @@ from bench.planted.edits import Edit, Fault, Skip
 
 _TESTS = "checker/test_stuck_regions.py::"
 _ALONE = f"{_TESTS}test_the_method_alone"
+_IN_C = f"{_TESTS}test_c_proves_only_what_holds"
 _UNITS = "symbolic/test_escapes.py::"
 _STAYS_TRUE = f"{_UNITS}test_a_condition_that_must_stay_true"
 _BACKWARD = "search.symbolic.escapes.backward"
@@ -67,6 +68,40 @@ FAULTS = {
         f"{_STAYS_TRUE}[billed two steps later]",
         Edit(_SETTLED, "waiting += sources[piece.shape]", "pass"),
         Edit(_SETTLED, "waiting.pop()", "waiting.pop(0)"),
+    ),
+    "escapes: a blocked path dissolves its group": Fault(
+        f"{_IN_C}[one amount is refused]",
+        Edit("backends.c.runtime.symbolic.edges.h", "->has_gap = 1;", "->has_gap = 0;"),
+    ),
+    "escapes: the forked paths form one group": Fault(
+        f"{_IN_C}[one branch pays]",
+        Edit("backends.c.runtime.symbolic.edges.h", "tag = w->forked_group;", ""),
+    ),
+    "escapes: a fault is no edge of work": Fault(
+        f"{_IN_C}[only a fault pays]",
+        Edit("backends.c.runtime.symbolic.edges.h", "if (!is_work) {", "if (0) {"),
+    ),
+    "escapes: all edges of a group lead to good states": Fault(
+        f"{_IN_C}[one branch pays]",
+        Edit("backends.c.runtime.liveness.reachability", "needs_groups */ 1", "needs_groups */ 0"),
+    ),
+    "escapes: a node covers the successor that it stands for": Fault(
+        f"{_TESTS}test_c_follows_a_successor_that_only_several_states_cover",
+        Edit(
+            "backends.c.runtime.symbolic.work_graph",
+            "if (regions->covers(",
+            "if (1 || regions->covers(",
+        ),
+    ),
+    "escapes: partial work can unsettle a state in C": Fault(
+        f"{_TESTS}test_a_condition_that_turns_false_again_for_one_price[777-False-c]",
+        Edit(
+            "search.handles.escapes", "(EdgeKind.GROUP, EdgeKind.PARTIAL_WORK)", "[EdgeKind.GROUP]"
+        ),
+    ),
+    "escapes: a stuck state has no way out by any wide choice": Fault(
+        f"{_TESTS}test_the_validator_considers_every_value_of_a_wide_choice[a wide choice in work-False]",
+        Skip("search.symbolic.escapes.confirming", "is_out_of_reach"),
     ),
     "escapes: a proof is audited": Fault(
         f"{_TESTS}test_the_audit_finds_a_wrong_proof[whole]",

@@ -56,6 +56,7 @@ _STATE_HEADERS = (
     "symbolic/regions.h",
     "symbolic/unions.h",
     "symbolic/stores.h",
+    "symbolic/edges.h",
     "symbolic/rest.h",
     "symbolic/handles.h",
 )

@@ -43,7 +43,7 @@ class GuidedSpace(SymbolicSpace):
             self._initialise(frozenset({prop}))
         elif find_delay(self._system):
             # Which delays the run needs depends on the values that give a hit, so find those first.
-            hits = self._find_hits(self._make_roots(trace[-1]), prop)
+            hits = self._find_hits(self.make_roots(trace[-1]), prop)
             # Those hits have no predecessors. Replace them by hits at the end of a whole run.
             self._find_hits(self._follow_with_delays(trace, hits), prop)
         else:
@@ -56,7 +56,7 @@ class GuidedSpace(SymbolicSpace):
     def find_path(self, trace: Sequence[SymbolicState]) -> Run:
         """Return a run to a state that has the shape of the last one of a trace."""
         if find_delay(self._system):
-            hits = [make_unconditional_hit(node) for node in self._make_roots(trace[-1])]
+            hits = [make_unconditional_hit(node) for node in self.make_roots(trace[-1])]
             nodes = self._follow_with_delays(trace, hits)
         else:
             nodes = self._follow(trace)
@@ -133,7 +133,7 @@ class GuidedSpace(SymbolicSpace):
             raise LostTraceError
         return backtracker.trace_back(trace, last_values).list_ancestors()
 
-    def _make_roots(self, state: SymbolicState) -> list[Node]:
+    def make_roots(self, state: SymbolicState) -> list[Node]:
         """Return nodes without parents that together have the values of a state. They share one shape."""
         path = Path(result=None, condition=state.condition, chosen=())
         return list(self.states.make_nodes(None, INIT, path, state.values))
@@ -144,7 +144,7 @@ class GuidedSpace(SymbolicSpace):
         The candidates are the successors that Python has found, and `state` is the next one of C's trace.
         C may have united several regions into it, in which case no single candidate need cover it.
         """
-        parts = self._make_roots(state)
+        parts = self.make_roots(state)
         same_shape = [node for node in self._candidates if node.shape == parts[0].shape]
         if len(same_shape) > 1:
             regions = self.states.regions

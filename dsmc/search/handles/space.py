@@ -22,6 +22,7 @@ from __future__ import annotations
 import math
 import time
 import weakref
+from collections.abc import Callable
 from contextlib import ExitStack, closing
 
 from dsmc.backends.c.codegen.layout import Layout
@@ -174,6 +175,16 @@ class HandleSpace(StateSpace):
         self._code.optimise_if_due(self._seconds_in_c)
         self.search.upgrade_code()
         return event
+
+    def run_job(self, run_slice: Callable[[], bool]) -> bool:
+        """Run a time slice of other work on the stored states, and return whether that work is finished."""
+        try:
+            is_finished = run_slice()
+        finally:
+            self._resolver.raise_error()  # C reports a question without an answer as a lack of memory
+        self.search.upgrade_code()
+        self._update_work_meter()
+        return is_finished
 
     def _set_stop_check(self, control: BatchControl) -> None:
         """Let C ask the control whether time or memory is used up."""

@@ -33,7 +33,7 @@ from dsmc.backends.symbolic.paths import OPEN_QUERY, Explorer, Path, Pruner, Uns
 from dsmc.base.source import NOWHERE, Span
 from dsmc.base.work import measure_work
 from dsmc.engine.outcome import Engine, Pump, Run, Statistics
-from dsmc.engine.progress import SYMBOLIC_TRANSITION, Effort
+from dsmc.engine.progress import Effort
 from dsmc.engine.pumps import Pumps
 from dsmc.engine.stop import Cause, Stop, Stopped
 from dsmc.ir import expr as x
@@ -247,8 +247,7 @@ class SymbolicSpace(StateSpace):
         claims = self._judge.list_open()
         if self.error not in self._judge.hits:
             claims |= {self.error}
-        effort = self._sum_effort()
-        budget = LookupBudget(searched=effort.solving + SYMBOLIC_TRANSITION * effort.transitions)
+        budget = LookupBudget(searched=self._sum_effort().work)
         if failure := audit_search(self.machine, self.states, self.hidden, claims, budget):
             raise Stopped(Stop(Cause.FAILED_AUDIT, detail=failure))
         self._inconclusive_lookups = budget.inconclusive

@@ -3,24 +3,34 @@
 
 def write_debt(code, form="never stuck"):
     """Return a spec in which some code has to bring `due` back to zero."""
+    faults = "restart Shop" if "on restart" in code else ""
     return f"""const MAX = 1_000_000_000
 type Cents = 0..MAX
 role Shop {{
-  var due: Cents = 0
+  stable due: Cents = 0
   var spare: Cents = 0
   var has_borrowed: bool = false
   action borrow(cents in 1..MAX) when not has_borrowed {{ has_borrowed := true; due := cents }}
   {code}
 }}
+faults {{ {faults} }}
 {form} settles {{ Shop.due == 0 }}
 """
 
 
+#: A payment that keeps its amount in `spare`.
+REMEMBER = "timeout pay when due > 0 { spare := due; due := 0 }\n"
 DEBTS = {
     "two ways, each for a part": (
         "var is_sent: bool\ntimeout post when due > 0 and not is_sent { is_sent := true }\n"
         "timeout cash when is_sent and due <= 500 { due := 0 }\n"
         "timeout wire when is_sent and due > 500 { due := 0 }",
+        "holds",
+    ),
+    "two branches that both pay": (
+        "var is_large: bool\nvar is_sent: bool\n"
+        "timeout post when due > 0 and not is_sent { is_large := due > 500; is_sent := true }\n"
+        "timeout pay when is_sent { due := 0 }",
         "holds",
     ),
     "even and odd": (
@@ -38,6 +48,17 @@ DEBTS = {
         "timeout accept when spare == due { due := 0 }",
         "holds",
     ),
+    "no bid is accepted": (
+        "timeout bid when due > 0 { pick cents in Cents; spare := cents }\n"
+        "timeout accept when spare == due and due != 777 { due := 0 }",
+        "violated",
+    ),
+    "one branch pays": (
+        "var is_late: bool\n"
+        "timeout pay when due > 0 { if due > 777 { due := 0 } else { is_late := not is_late } }",
+        "violated",
+    ),
+    "only a fault pays": ("on restart { due := 0 }", "violated"),
     "one amount is refused": ("timeout pay when due != 777 { due := 0 }", "violated"),
     "refused one step later": (
         "var is_sent: bool\ntimeout post when due > 0 and not is_sent { is_sent := true }\n"

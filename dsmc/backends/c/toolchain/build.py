@@ -74,6 +74,7 @@ PARTS = (
     "storage/boxes.c",
     "storage/tree.c",
     "symbolic/subsumption.c",
+    "symbolic/work_graph.c",
     "storage/interned_boxes.c",
 )
 _PLATFORM = (

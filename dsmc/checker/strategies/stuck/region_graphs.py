@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import math
+from collections.abc import Callable, Collection, Iterable
 from typing import NamedTuple
 
 from dsmc.backends.python.machine import PythonMachine
@@ -22,7 +23,7 @@ from dsmc.search.symbolic.escapes.edges import WorkEdges
 from dsmc.search.symbolic.escapes.forward import ForwardSpace
 from dsmc.search.symbolic.escapes.solving import Question, Solution, solve
 
-#: The most work for one graph, unless the user limits the states instead.
+#: The most work in Python for one graph, unless the user limits the states instead.
 MOST_WORK = 20.0
 #: After these stops, the part of the graph that was found is still examined.
 _PARTIAL = (
@@ -84,35 +85,34 @@ def get_label(action: y.Action) -> str:
 
 def build_graph(request: GraphRequest, work: float, *, may_widen: bool) -> SymbolicGraph:
     """Search the symbolic states for at most some work. A limit on time or memory raises."""
-    budget = _Budget(work, Cause.STATE_BUDGET)
-    if work > MOST_WORK and request.check.options.limits.states is None:
-        budget = _Budget(MOST_WORK, Cause.WIDE_BUDGET)
-
     symmetric = request.part.hints.symmetric
     goal = request.make_goal()
     space = ForwardSpace(request.machine, goal, symmetric, request.narrow, may_widen=may_widen)
-    found = _search(request, space, budget)
+    found = search_within_budget(request, space, work, lambda: space.measure_effort().work)
     return SymbolicGraph(space, space.open_edges(request.list_work()), found.statistics, found.pump)
 
 
-class _Budget(NamedTuple):
-    """The work for a search, and the cause with which it then stops."""
+def search_within_budget(
+    request: GraphRequest, space: StateSpace, work: float, measure_slow_work: Callable[[], float]
+) -> SearchResult:
+    """Run a search. Its statistics say that it has stopped unless its states are closed under steps.
 
-    work: float
-    cause: Cause
-
-
-def _search(request: GraphRequest, space: StateSpace, budget: _Budget) -> SearchResult:
-    """Run a search. Its statistics say that it has stopped unless its states are closed under steps."""
+    The slow work is that in Python or on constraints, which `MOST_WORK` limits.
+    """
+    limits = request.check.runner.restrict(request.check.options.limits)
+    most_slow_work = MOST_WORK if limits.states is None else math.inf
     watch_check = make_watcher(request.check, _measure_transitions)
 
     def watch(now: Progress) -> None:
         watch_check(now)
         assert isinstance(now, WideProgress)
-        if now.frontier and now.effort.solving + _measure_transitions(now) > budget.work:
-            raise Stopped(Stop(budget.cause, now.states))
+        if not now.frontier:
+            return  # the search has ended
+        if measure_slow_work() > most_slow_work:
+            raise Stopped(Stop(Cause.WIDE_BUDGET, now.states))
+        if now.effort.work > work:
+            raise Stopped(Stop(Cause.STATE_BUDGET, now.states))
 
-    limits = request.check.runner.restrict(request.check.options.limits)
     found = explore(space, request.make_goal(), limits, watch)
     stopped = found.statistics.stopped
     if cause_of(stopped) not in _PARTIAL:

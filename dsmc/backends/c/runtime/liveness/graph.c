@@ -95,6 +95,9 @@ void dsmc_graph_close(graph *g)
 	table_close(&g->label_by_tag);
 	deallocate(g->last_source);
 	close_unfolding(g);
+	free_key_map(&g->chain_by_shape);
+	list_free(&g->chain_links);
+	list_free(&g->successors);
 	deallocate(g);
 }
 

@@ -109,6 +109,11 @@ typedef struct graph {
 	u64 max_expanded;        /* the nodes of a prefix that get edges */
 	u64 trigger, pending;    /* the facts that define a pending subgraph; 0 in other graphs */
 	struct unfolding *unfolding; /* see `unfolding.c` */
+
+	/* Only while `symbolic/work_graph.c` builds it. A link is a node plus 1, or 0 at the end of a chain. */
+	key_map chain_by_shape; /* for the key of each shape: the link to its latest node */
+	list chain_links;       /* for each node: the link to the one before it with the same shape */
+	list successors;        /* of the node that is being linked */
 } graph;
 
 /* The shortest paths from some roots to all nodes that they reach. */

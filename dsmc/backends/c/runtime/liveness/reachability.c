@@ -85,8 +85,17 @@ void dsmc_reach_select(const reverse_graph *reverse, u64 fact, flag *nodes)
 		nodes[node] = (reverse->graph->facts[node] & fact) != 0;
 }
 
-/* Add to `nodes` all from which a path leads to one of them. */
-void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *nodes)
+/* Return whether all edges from a node that have some label lead to `nodes`. */
+static int leads_only_to(const graph *g, u32 source, u32 label, const flag *nodes)
+{
+	for (u64 edge = g->first_edge[source]; edge < g->first_edge[source + 1]; edge++)
+		if (g->labels[edge] == label && !nodes[g->targets[edge]])
+			return 0;
+	return 1;
+}
+
+/* Add to `nodes` each source of an edge into them. If it `needs_groups`, so must all its edges with that label. */
+static void search_backward(reverse_graph *reverse, const flag *allowed, flag *nodes, int needs_groups)
 {
 	u64 queued = 0;
 	for (u64 node = 0; node < reverse->graph->node_count; node++)
@@ -97,12 +106,28 @@ void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *node
 		u32 node = reverse->queue[next];
 		for (u64 edge = reverse->first_edge[node]; edge < reverse->first_edge[node + 1]; edge++) {
 			u32 source = reverse->sources[edge];
-			if (!nodes[source] && is_allowed(allowed, reverse->labels[edge])) {
-				nodes[source] = 1;
-				reverse->queue[queued++] = source;
-			}
+			u32 label = reverse->labels[edge];
+			if (nodes[source] || !is_allowed(allowed, label))
+				continue;
+			if (needs_groups && !leads_only_to(reverse->graph, source, label, nodes))
+				continue;
+			nodes[source] = 1;
+			reverse->queue[queued++] = source;
 		}
 	}
+}
+
+/* Add to `nodes` all from which a path leads to one of them. */
+void dsmc_reach_backward(reverse_graph *reverse, const flag *allowed, flag *nodes)
+{
+	search_backward(reverse, allowed, nodes, /* needs_groups */ 0);
+}
+
+/* The same for symbolic states, whose values are spread over the edges with one label (`symbolic/edges.h`).
+ * It has no twin in Python. For each edge, it may scan the others of the same source. */
+void dsmc_reach_backward_by_groups(reverse_graph *reverse, const flag *allowed, flag *nodes)
+{
+	search_backward(reverse, allowed, nodes, /* needs_groups */ 1);
 }
 
 /* Keep those of `nodes` from which a path can stay among them forever. A node without an edge to the

@@ -136,6 +136,9 @@ enum { EXACT, COARSE, FEW_ZONES };
 /* Every loop and recursion that can make a single state expensive must pass this, so that limits apply. */
 #define CANCEL_POINT(c) (IS_CANCELLED(c) ? (c)->abandon(c) : (void)0)
 
+/* The tags of the edges between symbolic states (`symbolic/edges.h`, and `EdgeKind` in Python). */
+enum { NOT_WORK, PARTIAL_WORK, FIRST_GROUP };
+
 /* The extra functions of a symbolic model, each of whose states stands for many (`symbolic/regions.h`). */
 typedef struct subsumption {
 	u64 workspace; /* the bytes of `ctx.workspace` */
@@ -153,6 +156,10 @@ typedef struct subsumption {
 	void (*set_region)(ctx *, u64 *shape, const box *region);
 	/* Return whether a search with few zones may drop one region because it has the other. */
 	int (*are_similar)(const box *first, const box *second);
+	/* Return a bit for each of the first 64 properties that is an invariant, and that some values violate. */
+	u64 (*find_violations)(ctx *, const u64 *state);
+	/* Return the successors by work and by faults, each followed by a word with its tag. */
+	const box *(*list_edges)(ctx *, const u64 *state);
 } subsumption;
 
 /* The sizes and functions of a model, which exports this as `dsmc_model`. */

@@ -134,6 +134,23 @@ static inline u64 *begin_step(ctx *c, const u64 *state)
 	return c->out;
 }
 
+/* Finish a path through an action for `list_edges`. Only work prevents quiescence, and a fault prevents nothing. */
+static void end_step_of_graph(ctx *c, int result, u32 prevents)
+{
+	if (result == UNDEFINED)
+		record_error(c);
+	if (result != PATH_COMPLETED) {
+		record_dead_end(c);
+		return;
+	}
+	int is_work = prevents & AT_REST;
+	if (prevents && !is_work)
+		return; /* a plain action */
+	arrange_names(c, c->out);
+	detach_state(c, c->out); /* this may fork, so it comes first */
+	add_edge_to(c, c->out, is_work);
+}
+
 /* Finish a path through an action, whose new state is at `c->out`. If that differs from the old one, the path
  * `prevents` some kinds of rest (`rest.h`).
  *
@@ -143,6 +160,10 @@ static inline u64 *begin_step(ctx *c, const u64 *state)
  */
 static void end_step(ctx *c, const u64 *state, int result, u32 prevents)
 {
+	if (WORKSPACE(c)->edges) {
+		end_step_of_graph(c, result, prevents);
+		return;
+	}
 	if (result == UNDEFINED) {
 		record_error(c);
 		return;
@@ -255,6 +276,7 @@ static void expand(ctx *c, const u64 *state)
 	/* A delay cannot be taken in the middle of another step, so with delays the successors wait until the end. */
 	w->deferred = HAS_DELAYS ? box_new(c, 0, WORDS) : 0;
 	w->is_delaying = 0;
+	w->edges = 0;
 
 	take_actions(c, state);
 
@@ -297,6 +319,33 @@ static void initial(ctx *c)
 	} while (again(c));
 }
 
+/* See `subsumption`. */
+static u64 find_violations(ctx *c, const u64 *state)
+{
+	u64 violations = 0;
+	for (const property *prop = properties; prop->kind; prop++) {
+		if (prop->kind != INVARIANT || prop->number >= 64)
+			continue;
+		restart(c);
+		do {
+			begin_path(c, state);
+			if (is_hit(c, prop, state, state))
+				violations |= 1ull << prop->number;
+		} while (again(c));
+	}
+	return violations;
+}
+
+/* See `subsumption`. The system must have neither a state constraint nor a delay step. */
+static const box *list_edges(ctx *c, const u64 *state)
+{
+	workspace *w = WORKSPACE(c);
+	w->possible_rest = 0;
+	w->edges = box_new(c, 0, WORDS + 1);
+	take_actions(c, state);
+	return w->edges;
+}
+
 static const subsumption regions = {
 	.workspace = sizeof(workspace),
 	.find_shape = find_shape,
@@ -306,4 +355,6 @@ static const subsumption regions = {
 	.find_outline = find_outline,
 	.set_region = set_region,
 	.are_similar = are_similar,
+	.find_violations = find_violations,
+	.list_edges = list_edges,
 };

@@ -87,6 +87,11 @@ typedef struct workspace {
 	/* For `include_delays`. */
 	box *deferred;               /* unless it is NULL, successors are collected here instead of in `c->out` */
 	u32 is_delaying;             /* whether the current step is the extra delay of a successor */
+
+	/* For the graph of stuck states (`edges.h`). */
+	box *edges;                  /* unless it is NULL, successors are collected here, each with its tag */
+	u64 forked_group;            /* the tag of the current action's forked paths, or 0 if it has none so far */
+	u32 has_gap;                 /* whether one of its forked paths has no successor */
 } workspace;
 
 #define WORKSPACE(c) ((workspace *)(c)->workspace)

@@ -83,6 +83,7 @@ static inline void record_no_move(ctx *c)
 static inline void begin_action(ctx *c)
 {
 	restart(c);
+	begin_edges(c);
 	WORKSPACE(c)->relaxed_moves = c->settings->precision == COARSE ? box_new(c, 0, 1) : 0;
 }
 
@@ -90,6 +91,7 @@ static inline void begin_action(ctx *c)
  * A value of one relaxed path may really take another, so only then is it sure to move. */
 static inline void end_action(ctx *c, u32 prevents)
 {
+	end_edges(c);
 	const box *stores = WORKSPACE(c)->relaxed_moves;
 	if (!stores)
 		return;
