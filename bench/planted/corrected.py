@@ -17,7 +17,6 @@ CORRECTED_CONDITIONS = (
     "simplification: no local changes",
     "any order: only the last jump of a branch counts",
     "checkpoints: no level is completed after an observer has failed",
-    "lowering: requests: no partition forces an abort",
     "observer cache: a length has more than 16 bits",
     "symbolic: a guarantee is refused with its probe",
     "widening: every history is judged",
@@ -494,10 +493,6 @@ CORRECTED = {
         "frontend/test_kept_links.py::test_availability[bad_nested_sessions]",
         Skip("frontend.lower.shared_answers", "SharedAnswers._interleaves_sessions", "False"),
     ),
-    "0.12.0: a client that is answered later is a server": Fault(
-        "frontend/test_late_answers.py::test_no_partition_of_the_servers_cuts_such_a_client_off",
-        Skip("frontend.lower.topology", "_Roles._list_answering_later", "[]"),
-    ),
     "0.13.0: `time_format` drops the zone": Fault(
         "analyses/conformance/test_time_formats.py"
         "::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
@@ -623,10 +618,6 @@ CORRECTED = {
     "0.6.0: a set has the order of a bag": Fault(
         "backends/test_order.py::test_every_engine_takes_the_same_element",
         Skip("ir.types", "sort_set", "sort_bag(of, elements)"),
-    ),
-    "0.6.0: a forced abort counts as chosen": Fault(
-        "frontend/test_requests.py::test_an_abort_that_fairness_forces_is_a_refusal",
-        Skip("frontend.lower.requests.blocking", "Readiness.of_branch", "x.TRUE"),
     ),
     "0.13.0: a design has a class although time stops": Fault(
         "checker/test_expected_class.py::test_there_is_no_class_if_a_partition_stops_time",

@@ -21,7 +21,8 @@ from dsmc.engine.stop import INTERRUPTED
 from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.guarantees import find_subject, state_guarantee
 from dsmc.frontend.lower.convergent import ENDS
-from dsmc.frontend.pitfalls import has_partition, warn_of_guarantees
+from dsmc.frontend.lower.requests import list_unstated_events
+from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
@@ -93,7 +94,7 @@ class Matrix(Frozen):
             for row in self.rows
             for title in row.strongest
         ]
-        return tuple(warn_of_guarantees(program, holding, is_partitioned=has_partition(program)))
+        return tuple(warn_of_guarantees(program, holding))
 
 
 class _Task(Frozen):
@@ -165,8 +166,10 @@ def _list_fault_classes(job: Job, program: Program) -> dict[str, list[ast.FaultC
 
 
 def _select_families(program: Program, history: History, probe: FamilyChecker) -> list[Family]:
-    """Operations can fail to converge only if reads go on forever."""
+    """Operations can fail to converge only if reads go on forever. Availability needs its events."""
     families = list_families(history, program.promises)
+    if any(list_unstated_events(program, history)):
+        families = [family for family in families if "available" not in dict(family.members)]
     others = [family for family in families if family.name != _CONVERGENT]
     if others == families or find_subject(history) is not Subject.OPERATIONS:
         return families

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import textwrap
 from collections.abc import Callable, Container, Iterable
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from dsmc.base.budget import hurry
 from dsmc.base.caveats import Caveat, select_caveats
@@ -13,7 +13,6 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
-from dsmc.base.source import Span
 from dsmc.checker.details.configuration import (
     Configuration,
     evaluate_configuration,
@@ -27,10 +26,6 @@ from dsmc.checker.review.warnings import describe_unfinished, find_warnings
 from dsmc.checker.verdicts import relies_on_all_runs
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.project import Job
-from dsmc.frontend.quoting import quote_span
-
-if TYPE_CHECKING:
-    from dsmc.frontend.lower.requests import Inference
 
 _WIDTH = 110
 _INDENT = "  "
@@ -81,10 +76,6 @@ class Basis(Frozen):
         majorities = {
             majority.property: majority.nodes.as_data() for majority in configuration.majorities
         }
-        inferred = {
-            inference.history: _describe_inference(inference)
-            for inference in configuration.inferences
-        }
         return {
             "constants": dict(configuration.constants),
             "faults": list(configuration.faults),
@@ -92,7 +83,6 @@ class Basis(Frozen):
             "majorities": majorities,
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "unpartitioned": list(configuration.unpartitioned),
-            "inferred": inferred,
             "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,
@@ -131,17 +121,6 @@ def _wrap(text: str) -> list[str]:
         break_on_hyphens=False,
     )
     return [line.replace(_GLUE, " ") for line in lines]
-
-
-def _describe_inference(inference: Inference) -> dict[str, list[dict[str, Any]]]:
-    def describe(span: Span) -> dict[str, Any]:
-        return {"statement": quote_span(span), "file": span.source.name, "line": span.line}
-
-    return {
-        "requests": list(map(describe, inference.requests)),
-        "refusals": list(map(describe, inference.refusals)),
-        "gossip": list(map(describe, inference.gossip)),
-    }
 
 
 @hurry()

@@ -220,6 +220,7 @@ message Ask
 role A { var done: bool = false
   on Ask { done := true } }
 role B { start { send Ask to A.1 } }
+servers A
 invariant safe { true or A.1.done }
 answered: true leads to A.1.done
 """
@@ -543,6 +544,7 @@ role C { volatile asked: bool = false
   action ask when not asked { asked := true; send Req to S.1 }
   on Ans { ok := true } }
 role S { on Req from c { reply Ans } }
+servers S
 """
 
 
@@ -591,7 +593,7 @@ guarantee exactly_once(b)"""
 REPLICAS = """message M
 history c: replicas<0..0, bool>
 role P[2] {
-  on start { if self == P.1 { broadcast M to P } }
+  on start { if self == P.1 { c.request; broadcast M to P } }
   on M { c.apply(0); c.show(true) }
 }
 guarantee convergent(c)"""

@@ -174,35 +174,28 @@ def test_a_limit_of_the_model_is_named_as_unused(run_dsmc, spec, command):
     assert "not used: `explore at most 2 states`, `explore at most … seconds`" in output
 
 
-#: An edit that states a request or the reason for an abort, if any, and the class.
-STATED = {
-    "token_log": ("await has_token", "c.request; await has_token", "CP"),
-    "op_log_shipping": ("did := true;", "c.request; did := true;", "AP"),
-    "hat_constraint": ("tx.abort", "tx.cancel", "AP"),
-    "versioned_request": ("", "", "CP"),
-    "snapshot_gossip": ("", "", "AP"),
+CLASSES = {
+    "token_log": "CP",
+    "op_log_shipping": "AP",
+    "hat_constraint": "AP",
+    "versioned_request": "CP",
 }
 
 
 @pytest.mark.not_in_ci(but=["op_log_shipping"])
-@pytest.mark.parametrize("name", STATED)
-def test_requests_and_refusals_give_the_textbook_class(spec, monkeypatch, name):
+@pytest.mark.parametrize("name", CLASSES)
+def test_requests_and_refusals_give_the_textbook_class(monkeypatch, name):
     monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
-    old, new, known = STATED[name]
-    data = classify(
-        spec((ROOT / f"tests/data/laws/availability/{name}.dsm").read_text().replace(old, new))
-    )
-    assert data["class"] == known
+    data = classify(ROOT / f"tests/data/laws/availability/{name}.dsm")
+    assert data["class"] == CLASSES[name]
     for finding in (row["without"] for row in data["rows"]):
         assert finding["faults"] == ([""] if finding["verdict"] == "violated" else [])
 
 
 ARCHIVED_NEWS = """history b: broadcast<bool>
-message Publish
 message News
 message Copy
-role User { on start { send Publish to Publisher } }
-role Publisher { on Publish { b.send(true); send News to Reader } }
+role Publisher { on start { b.send(true); send News to Reader } }
 role Reader {
   var has: bool = false
   on News { b.deliver(true); has := true; send Copy to Archive }
@@ -249,6 +242,7 @@ def test_the_guarantee_of_a_database_does_not_replace_the_invariants(spec, guara
           var has: bool = false
           on Copy { has := true }
         }
+        servers A, B
         invariant same { A.has == B.has }
         copied: A.has leads to B.has
         """

@@ -75,7 +75,7 @@ def test_a_search_with_other_limits_leaves_no_answer(run, tmp_path, monkeypatch,
     assert LINE not in report_text(run(UNDECIDED_VOTER, cache=cache))
 
 
-@pytest.mark.parametrize("code", ["D807", "D830", "D861"])
+@pytest.mark.parametrize("code", ["D807", "D830"])
 def test_a_warning_is_an_excuse_and_gets_no_second_line(run, code):
     report = run(CODES[code].wrong)
     assert [warning.code for warning in report.warnings] == [code]

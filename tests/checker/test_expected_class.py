@@ -23,6 +23,7 @@ role A {
 }
 role B { start { send Hello to A } }
 guarantee linearizable(x)
+servers A, B
 """
 #: Only a partition lets the greeting come late. Time then stops before the wrong read.
 STOPS_WHEN_CUT_OFF = """
@@ -41,6 +42,7 @@ role B {
   punctual process { await is_late; sleep 2; begin x.read; end x.read -> 1 }
 }
 guarantee linearizable(x)
+servers A, B
 """
 #: It takes a restart and a partition to block the read. The counter keeps a limited search from ending.
 BLOCKS_AFTER_A_RESTART = """
@@ -159,7 +161,7 @@ def test_a_selection_of_properties_leaves_the_class_out(spec):
     report = check(*load(spec(write_model("CP", "AP"))), Options(properties=("available",)))
     assert not report.surprises
     assert any(note.startswith("not used: `expect cap AP`") for note in report.notes)
-    assert [warning.code for warning in report.warnings] == ["D861"]
+    assert not report.warnings
 
 
 @pytest.mark.parametrize(
@@ -180,7 +182,7 @@ def test_a_property_may_be_called_cap(spec):
     ("acks", "faults", "word", "codes"),
     [
         (2, None, "holds", ["D861"]),
-        (2, "partition servers at most 0", "holds", ["D861"]),
+        (2, "partition servers at most 0", "holds", []),
         (1, "partition at most 1", "violated", ["D862"]),
         (1, "partition asymmetric {Replica.1, Replica.2} | {Client}", "violated", ["D862"]),
         (1, "partition servers at most 1", "holds", []),
@@ -192,6 +194,26 @@ def test_the_warnings_of_available(spec, acks, faults, word, codes):
     report = check(*load(spec(STORE), Overrides((f"ACKS={acks}",), faults=faults)))
     assert report.result("available").word == word
     assert [warning.code for warning in report.warnings] == codes
+
+
+@pytest.mark.parametrize("is_in_another_file", [False, True])
+@pytest.mark.parametrize(
+    ("line", "codes"),
+    [
+        ("faults { partition servers at most 1 }", []),
+        ("faults { flap at most 1 }", []),
+        ("expect cap CP", []),
+        ("faults { lose at most 1 }", ["D861"]),
+    ],
+)
+def test_one_model_with_a_partition_suffices(spec, line, codes, is_in_another_file):
+    text = f"{STORE}\nmodel baseline {{ expect all hold }}\n"
+    if is_in_another_file:
+        spec(f'model other of "store.dsm" {{ {line} }}', "other.dsm")
+    else:
+        text += f"model other {{ {line} }}"
+    baseline, *_ = load(spec(text, "store.dsm"))
+    assert [warning.code for warning in check(baseline).warnings] == codes
 
 
 @pytest.mark.parametrize(
@@ -254,3 +276,10 @@ def test_the_report_says_what_the_class_leaves_out(spec):
     notes = "\n".join(map(str, report.notes))
     assert "senders do not deliver their own messages in b" in notes
     assert 'assert_line_6 is violated with --faults "partition at most 1' in notes
+
+
+@pytest.mark.parametrize(("command", "code"), [("check", 2), ("cap", 0)])
+def test_only_cap_supplies_a_missing_partition(run_dsmc, spec, command, code):
+    result = run_dsmc(command, spec(STORE), "--threads", "1")
+    assert result.exit_code == code
+    assert ("error[D861]" in result.output) == bool(code)

@@ -90,7 +90,9 @@ def test_a_violation_from_the_order_of_recording_says_so(run):
 
 
 def test_an_unknown_outcome_is_no_response(run):
-    report = run("timeout_retry", UNKNOWN, ("acid(tx, Db.rows)", "available(tx)"))
+    report = run(
+        "timeout_retry", UNKNOWN, ("tx.abort", "tx.cancel"), ("acid(tx, Db.rows)", "available(tx)")
+    )
     assert report.result("available").word == "violated"
 
 

@@ -148,7 +148,7 @@ def test_endless_requests(spec, code, name, expected):
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("history c: replicas<bool, bool>\nguarantee available(c, each)", "requests are recorded"),
+        ("history c: replicas<bool, bool>\nguarantee available(c, each)", "needs the requests"),
         ("history s: saga<0..1000000000>", "step type of a saga"),
         ("history s: saga<1..1>\nguarantee exactly_once(s, recovered)", "recovered"),
         ("history h: register<bool>\nguarantee pram(h, real_time)", "real_time"),

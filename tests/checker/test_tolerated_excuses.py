@@ -96,19 +96,3 @@ def test_a_limit_leaves_the_excuses_unknown(list_failures, monkeypatch):
     (failure,) = list_failures(STREAM % ONE_DUPLICATE)
     assert failure.unknown
     assert failure.expected == "fifo_order excuses no run with duplicate at most 1"
-
-
-def test_an_excuse_without_a_run_is_not_told_by_the_expected_violation(run_dsmc, spec):
-    text = """history x: register<0..1> = 0
-    message Get
-    message Value
-    role Client { process { begin x.read; send Get to Server; receive { Value { end x.read -> 0 } } } }
-    role Server { on Get { reply Value } }
-    guarantee available(x)
-    model m { faults { lose at most 1 }; expect available tolerates {}; expect no_deadlock violated }
-    """
-    result = run_dsmc("test", spec(text), "--strict")
-    assert result.exit_code == 1
-    assert "available excuses no run with no faults" in result.output
-    assert "never answered" not in result.output
-    assert "warning[D861]" in result.output

@@ -158,23 +158,6 @@ guarantee available(reg)
     assert outcome.agrees, str(outcome)
 
 
-@pytest.mark.parametrize(
-    ("outcome", "verdict"),
-    [
-        ("tx.abort", "holds"),  # no code uses a message
-        ("receive { Never { tx.commit } timeout { tx.abort } }", "violated"),
-        ("either { receive { Never { tx.commit } } } or { tx.abort }", "violated"),
-    ],
-)
-def test_an_abort_that_a_partition_may_force_is_no_response(checked, outcome, verdict):
-    text = f"""message Never
-    history tx: transactions<0..0, 0..1>
-    role Site[2] {{ process {{ tx.begin; {outcome} }} }}
-    guarantee available(tx)"""
-    assert checked(text).result("available").word == "holds"
-    assert checked(text, "partition at most 1").result("available").word == verdict
-
-
 @pytest.mark.parametrize("client", ["c", "c in Node"])
 def test_a_server_may_end_the_transaction(checked, client):
     text = f"""message Run
@@ -190,32 +173,26 @@ def test_a_server_may_end_the_transaction(checked, client):
 
 APPLY = "seen := true; c.apply(0)"
 REPLICAS = {
-    "local update": (f"on start {{ {APPLY}; broadcast Update(true) to others }}", "holds"),
-    "broadcast to itself": ("on start { broadcast Update(true) to Site }", "holds"),
-    "gossip by an action": (
-        f"on start {{ if self == Site.1 {{ {APPLY} }} }}\n"
-        "action gossip when not sent { sent := true; broadcast Update(seen) to others }",
+    "local update": (
+        f"on start {{ c.request; {APPLY}; broadcast Update(true) to others }}",
         "holds",
     ),
+    "broadcast to itself": ("on start { c.request; broadcast Update(true) to Site }", "holds"),
     "polling": (
-        f"on start {{ if self == Site.1 {{ {APPLY} }} }}\n"
+        f"on start {{ if self == Site.1 {{ c.request; {APPLY} }} }}\n"
         "timeout poll when not sent { sent := true; send Submit to Site.1 }",
         "holds",
     ),
-    "sequencer": ("on start { send Submit to Site.1 }", "violated"),
-    "sequencer, in a process": ("process { send Submit to Site.1 }", "violated"),
-    "sequencer, by a timeout": (
-        "timeout submit when not sent { sent := true; send Submit to Site.1 }",
-        "violated",
-    ),
+    "sequencer": ("on start { c.request; send Submit to Site.1 }", "violated"),
+    "sequencer, in a process": ("process { c.request; send Submit to Site.1 }", "violated"),
     "primary": (
-        f"on start {{ if self == Site.1 {{ {APPLY} }} else {{ send Submit to Site.1 }} }}",
+        f"on start {{ c.request; if self == Site.1 {{ {APPLY} }} else {{ send Submit to Site.1 }} }}",
         "violated",
     ),
 }
 
 
-@pytest.mark.not_in_ci(but=["gossip by an action"])
+@pytest.mark.not_in_ci(but=["polling"])
 @pytest.mark.parametrize("design", REPLICAS)
 def test_replicas_are_available_if_updates_need_no_other_node(checked, design):
     code, verdict = REPLICAS[design]
@@ -241,14 +218,14 @@ UPDATES = {"apply": "c.apply(0)", "ask": "send Ask to Site.2", "tell": "send Tel
 @pytest.mark.not_in_ci("partition at most 1 heals")
 @pytest.mark.parametrize("fault", ["", "partition at most 1", "partition at most 1 heals"])
 def test_replicas_agree_with_the_definition(checked, fault):
-    """A send before the first update is a request, and any later update at its node answers it."""
+    """Any later update at its node answers a request."""
     for events in (*product(UPDATES, repeat=1), *product(UPDATES, repeat=2)):
         text = f"""message Ask
         message Tell
         message Answer
         history c: replicas<0..0, bool>
         role Site[2] {{
-          on start {{ if self == Site.1 {{ {"; ".join(map(UPDATES.get, events))} }} }}
+          on start {{ if self == Site.1 {{ c.request; {"; ".join(map(UPDATES.get, events))} }} }}
           on Ask {{ reply Answer }}
           on Tell {{ c.apply(0) }}
           on Answer {{ c.apply(0) }}
@@ -352,7 +329,8 @@ TOPOLOGIES = {
     ),
     "a cache": (
         "role A[2] { var n: 0..1; on Copy { n := 1 }; action get { begin h.read; end h.read -> n } }\n"
-        "role B { on Get { broadcast Copy to A } }\nrole C { on start { send Get to B } }",
+        "role B { on Get { broadcast Copy to A } }\nrole C { on start { send Get to B } }\n"
+        "servers A, B",
         "AB",
         "C",
     ),
@@ -365,7 +343,7 @@ TOPOLOGIES = {
     ),
     "servers that record the operations": (
         "role A { on start { send Get to B.1 } }\n"
-        "role B[2] { on Get { begin h.read; end h.read -> 0; reply Got } }",
+        "role B[2] { on Get { begin h.read; end h.read -> 0; reply Got } }\nservers B",
         "B",
         "A",
     ),

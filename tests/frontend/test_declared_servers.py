@@ -1,10 +1,10 @@
-"""A line `servers A, B` replaces the inference, and a warning asks for it where that is doubtful."""
+"""A line `servers A, B` replaces the inference, and an error asks for it where that is doubtful."""
 
 import pytest
 
 from dsmc import load
 from dsmc.checker.api import check
-from dsmc.frontend.compile import program_of
+from dsmc.frontend.compile import compile_job, program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
@@ -24,16 +24,20 @@ role Standby {
 PARTITION = "faults { partition servers at most 1 }\n"
 REPLICATED = "eventually replicated { Standby.copied }\n"
 DOUBTFUL = STANDBY + PARTITION + REPLICATED
+MAJORITY = """history h: register<bool>
+message Get
+message Got(value: bool)
+message Set
+role Shard[2] { var value: bool; on Get { reply Got(value) }; on Set { value := true } }
+role Standby { on start { send Set to Shard.1 } }
+role Client { on start { begin h.read; send Get to Shard.1 }; on Got(value) { end h.read -> value } }
+guarantee available(h, majority)
+"""
 
 
 def name_nodes(path):
     (job,) = load(path)
     return find_cap_topology(program_of(job)).name_nodes()
-
-
-def list_codes(path):
-    (job,) = load(path)
-    return [warning.code for warning in check(job).warnings]
 
 
 def test_a_named_server_is_cut_off(spec):
@@ -85,11 +89,22 @@ def test_the_formatter_spaces_the_line(run_dsmc, spec):
     assert path.read_text().endswith("\nservers Shard, Standby\n")
 
 
-def test_the_warning_changes_no_exit_code(run_dsmc, spec):
-    result = run_dsmc("check", spec(DOUBTFUL), "--strict")
-    assert result.exit_code == 0
-    assert "warning[D893]" in result.output
-    assert "declare `servers Shard, Standby`" in result.output
+@pytest.mark.parametrize(
+    ("command", "text"),
+    [
+        ("check", DOUBTFUL),
+        ("check", STANDBY + PARTITION + "invariant served { Standby.copied implies Shard.1.up }"),
+        ("cap", STANDBY + "served: not Standby.copied leads to Standby.copied"),
+        ("check", MAJORITY),
+    ],
+    ids=["liveness", "invariant", "cap", "majority"],
+)
+def test_a_role_without_operations_is_not_taken_for_a_client(run_dsmc, spec, command, text):
+    result = run_dsmc(command, spec(text))
+    assert result.exit_code == 2
+    assert "error[D893]" in result.output
+    assert "write `servers Shard, Standby`" in result.output
+    assert "write `servers Shard`" in result.output
 
 
 @pytest.mark.parametrize(
@@ -97,25 +112,14 @@ def test_the_warning_changes_no_exit_code(run_dsmc, spec):
     [
         DOUBTFUL + "servers Shard",
         STANDBY + REPLICATED + "faults { partition at most 1 }",
-        DOUBTFUL.replace("Shard[2]", "Shard[1]"),
-        STANDBY + PARTITION + "invariant up { Shard.1.up }",
-        "history h: register<bool>\n" + DOUBTFUL.replace("{ send", "{ begin h.read; send"),
+        DOUBTFUL.replace("at most 1", "at most 0"),
+        "history h: register<bool>\nguarantee linearizable(h)\n"
+        + DOUBTFUL.replace("{ send", "{ begin h.read; send"),
     ],
-    ids=["declared", "any split", "one server", "state is unread", "records an operation"],
+    ids=["declared", "any split", "no partition", "records an operation"],
 )
-def test_no_warning_without_doubt(spec, text):
-    assert "D893" not in list_codes(spec(text))
-
-
-@pytest.mark.parametrize(
-    "prop",
-    [
-        "fun has_copy(): bool = Standby.copied\neventually replicated { has_copy() }",
-        "quiescent replicated { forall s in Standby: s.copied }",
-    ],
-)
-def test_any_reading_of_the_state_is_warned_of(spec, prop):
-    assert list_codes(spec(STANDBY + PARTITION + prop)).count("D893") == 1
+def test_the_servers_are_asked_for_only_where_they_matter(spec, text):
+    assert compile_job(*load(spec(text)))
 
 
 def test_the_reference_interpreter_agrees():

@@ -54,7 +54,6 @@ BORROWED = {
     "excuses": "saga-starts",
     "guessed-repeats": "endless-retries",
     "merged-steps": "late-threads",
-    "merged-work": "availability",
     "nonblocking": "marked-ghosts",
     "respelled-warnings": "marked-ghosts",
     "reused-numbers": "expanded-calls",

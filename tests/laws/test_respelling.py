@@ -1,7 +1,5 @@
 """The law of respelling holds on designs whose verdicts once depended on their spelling, and can fail."""
 
-from dataclasses import replace
-
 import pytest
 
 from tests.support.laws.respelling.comparison import Step, compare_steps, outline_spec
@@ -42,14 +40,12 @@ def plant(name, old, new):
         return [one for outcome in compare_steps(subject, steps) for one in outcome.differences]
 
 
-@pytest.mark.not_in_ci(but=["client_process", "endless_reader", "unread_version-map"])
+@pytest.mark.not_in_ci(but=["client_process", "endless_reader"])
 @pytest.mark.parametrize(
     ("name", "rewrite", "excuses"),
     [
         ("client_process", "process-to-actions", {"warning D853"}),
         ("selected_end", "guard-to-alternatives", set()),
-        ("unread_version", "record-fields", {"warning D854"}),
-        ("unread_version", "map-entries", {"warning D854"}),
         ("silent_subscriber", "handler-to-thread", set()),
         ("unsynced_log", "record-fields", set()),
         ("unsynced_log", "map-entries", set()),
@@ -60,12 +56,6 @@ def plant(name, old, new):
 )
 def test_a_verdict_stays_or_a_warning_names_the_cause(name, rewrite, excuses):
     assert list_excuses(apply_everywhere(read_spec(name), rewrite)) == excuses
-
-
-def test_a_transaction_that_is_no_longer_local_names_its_refusal():
-    spec = read_spec("unread_version")
-    local = replace(spec, text=spec.text.replace("version >= 1", "value >= 1"))
-    assert list_excuses(apply_everywhere(local, "process-to-actions")) == {"a named refusal"}
 
 
 @pytest.mark.not_in_ci(but=["broadcast", "dead-action", "reply"])
@@ -91,7 +81,7 @@ def test_a_text_that_does_not_compile_fails():
 
 
 def test_another_warning_is_no_excuse():
-    (difference,) = plant("unread_version", "{ tx.abort }", "{ tx.cancel } }\nproc unused() { skip")
+    (difference,) = plant("selected_end", "some(other)", "none }\n  proc unused() { skip")
     assert difference.kind == "planted: holds instead of violated"
 
 

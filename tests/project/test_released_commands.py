@@ -35,6 +35,11 @@ PREPARATIONS = {
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
 UPGRADES = {
+    "release_84564059": [
+        "sed -i.old 's/tx.abort/tx.refuse/' booking.dsm",
+        "sed -i.old 's/on start { send/on start { c.request; send/' notes.dsm",
+    ],
+    "release_fe982d26": ["echo 'servers Replica' >> group_commit.dsm"],
     "release_cf67bfbe": [
         "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm"
     ],

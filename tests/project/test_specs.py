@@ -78,16 +78,6 @@ REFUTED = {
     "sequential_store": ["linearizable"],
     "task_reassignment": ["given_to_the_dead"],
 }
-_AVAILABLE_WITHOUT_FAULTS = {
-    "cap_counter",
-    "cap_register",
-    "fallback_profile",
-    "linearizable_register",
-    "normal_operation",
-    "partial_quorums",
-    "synchronous_backup",
-    "tunable_register",
-}
 NAMES = sorted(path.stem for path in ROOT.glob("specs/*.dsm"))
 
 
@@ -100,9 +90,7 @@ def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> No
     failed = [one.expected.split()[0] for one in report.unmet_expectations]
     assert failed == REFUTED.get(name, [])
     no_bridge = ["D812"] if failed == _RULED_OUT else []  # the default faults cannot form one
-    # These specs leave partitions to their models, since most are then unavailable by design.
-    no_partition = ["D861"] if name in _AVAILABLE_WITHOUT_FAULTS else []
-    assert [warning.code for warning in report.warnings] == no_bridge + no_partition
+    assert [warning.code for warning in report.warnings] == no_bridge
 
 
 def test_the_quiescent_part_of_a_guarantee_can_be_selected() -> None:

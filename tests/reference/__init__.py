@@ -12,7 +12,7 @@ is well typed.
 | Transactions, events in a store's step | `transactions`, `joined` |
 | Faults and time | `faults`, `exposure`, `servers`, `timing`, `waits` |
 | Properties | `graph`, `properties`, `liveness`, `scenarios`, `refinement` |
-| Guarantees | `histories`, `databases`, `guarantees`, `availability`, `aborts`, `updates`, `paths` |
+| Guarantees | `histories`, `databases`, `guarantees`, `availability` |
 
 It raises `Unsupported` for:
 

@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from dsmc.ir.ops import RangeError
-from tests.reference import aborts, guarantees, updates
+from tests.reference import guarantees
 from tests.reference.liveness import always, eventually, make_test
 
 
@@ -68,7 +68,6 @@ def record_event(run, recorder, client, name):
             requests = requests.enqueue(client[0])
         return requests._replace(waiting=requests.waiting | {(client[0], 0)})
     if name == "apply":
-        updates.note_action(run, recorder)
         replicas = {role for role, event, _ in recorder.written if event != "request"}
 
         def is_served(node):
@@ -82,35 +81,11 @@ def record_event(run, recorder, client, name):
             guarantees.report_overlap(recorder, record)
             return requests._replace(overlapped=requests.overlapped | {client})
         return requests._replace(waiting=requests.waiting | {client})
-    if name == "unknown" or (name in aborts.ABORTS and is_refusal(run, recorder, name)):
+    if name in ("unknown", "refuse"):
         entitled = {one for one in _VARIANTS if is_entitled(recorder, run.state, client[0], one)}
         requests = requests._replace(refused=requests.refused | entitled)
-    return requests.answer([client]) if name in ("commit", "unknown", *aborts.ABORTS) else requests
-
-
-def is_refusal(run, recorder, name):
-    is_chosen = aborts.take_choice(run, recorder)
-    if name != "abort":
-        return name == "refuse"
-    is_voluntary = is_chosen or not aborts.uses_messages(run.spec) or aborts.is_local(run, recorder)
-    return bool(run.state.cut) and not is_voluntary
-
-
-def list_replicas(spec):
-    return [r for r in spec.recorders.values() if r.kind == "replicas" and r.checks_availability]
-
-
-def record_receipt(run):
-    for recorder in list_replicas(run.spec):
-        updates.note_action(run, recorder)
-
-
-def record_send(run, node):
-    """Note the updates that a `send` or `broadcast` requests."""
-    for recorder in list_replicas(run.spec):
-        if updates.is_request(run, node, recorder):
-            requests = record_event(run, recorder, (run.node, 0), "request")
-            recorder.update(run, recorder.get(run.state)._replace(requests=requests))
+    is_completion = name in ("commit", "unknown", "cancel", "refuse")
+    return requests.answer([client]) if is_completion else requests
 
 
 def is_entitled(recorder, state, node, variants):

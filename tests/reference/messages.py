@@ -8,7 +8,6 @@ from pathlib import PurePath
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import (
-    availability,
     expressions,
     faults,
     histories,
@@ -32,7 +31,6 @@ MOST_NESTED_SENDS = 12
 
 @STATEMENTS(ast.Send)
 def run_send(run, node, context):
-    availability.record_send(run, node)
     return send(run, evaluate(node.message, context), as_node(evaluate(node.to, context)))
 
 
@@ -45,7 +43,6 @@ def run_reply(run, node, context):
 
 @STATEMENTS(ast.Broadcast)
 def run_broadcast(run, node, context):
-    availability.record_send(run, node)
     message, receivers = evaluate(node.message, context), as_nodes(evaluate(node.to, context))
 
     def send_to_all(nodes):
@@ -418,7 +415,6 @@ def run_receive(run, node, context, collected):
     def choose(run, arm, bound):
         if left is not None:
             run.pop()
-        availability.record_receipt(run)
         runs.append(run.act().push("arm", scope.locate(arm)).enter(arm.body, scope, bound))
 
     for number, arm in enumerate(node.arms):

@@ -619,7 +619,7 @@ def run_block(run, frame):
     return [run.push("statement", frame.code.scope.locate(items[index]), ())]
 
 
-@FRAMES("routine", "try", "atomic", "arm", "interruptible", "chosen")
+@FRAMES("routine", "try", "atomic", "arm", "interruptible")
 def leave(run, frame):
     return [run]
 

@@ -7,7 +7,6 @@ from typing import Any, NamedTuple
 
 from dsmc.frontend.syntax import ast
 from tests.reference import (
-    aborts,
     calls,
     databases,
     datatypes,
@@ -302,7 +301,11 @@ def run_labelled(run, node, context):
 
 @STATEMENTS(ast.Either)
 def run_either(run, node, context):
-    return list(aborts.enter_branches(run, node, context))
+    mark = Mark(None, run.can_pause)
+    return [
+        run.fork().push("label", None, mark).enter(branch, context.scope)
+        for branch in node.branches
+    ]
 
 
 @STATEMENTS(ast.Pick)

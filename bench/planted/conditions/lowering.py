@@ -14,7 +14,9 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "fail: a lost reply has no effect": Skip("faults.fail", "_without_result", "()"),
     "procs: `return` also ends the caller": Skip("procs", "redirect_returns", "block"),
-    "requests: no partition forces an abort": Skip("requests.aborts", "_uses_messages", "False"),
+    "requests: there are no servers": Edit(
+        "requests", "property, topology.servers", "property, ()"
+    ),
     "record_late_events: a late request records nothing": Edit(
         "late_events", "return statement, requests.save(slot)", "return (statement,)"
     ),

@@ -16,7 +16,6 @@ from dsmc.checker.comparison.cap.classes import Class, Row
 from dsmc.checker.comparison.cap.search import ClassSearch
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.frontend.lower.requests import list_inferences
 from dsmc.frontend.project import Job
 from dsmc.frontend.unpartitioned import list_shared_state
 
@@ -44,7 +43,6 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
                 find_remainder(search, program, lost, classification.partitions, watch)
             )
 
-    promises = [row.requirement.promise for row in classification.rows if row.requirement.promise]
     return Table(
         job,
         classification.rows,
@@ -54,7 +52,6 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
         shared=list_shared_state(program),
         interrupted=search.is_interrupted,
         one_way=classification.one_way,
-        inferences=list_inferences(program, promises),
         perhaps_one_way=classification.perhaps_one_way,
         waiting=waiting,
     )

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Iterator, Mapping
-from typing import TYPE_CHECKING
 
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, replace
-from dsmc.base.source import COMMAND_LINE, Span
+from dsmc.base.source import COMMAND_LINE
+from dsmc.frontend.guarantees import is_majority
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
@@ -19,7 +19,6 @@ from dsmc.frontend.quoting import (
     list_fault_clauses,
     quote,
     quote_qualified,
-    quote_span,
 )
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
@@ -35,9 +34,6 @@ from dsmc.ir.faults import PAUSE, SERVERS
 from dsmc.ir.names import written
 from dsmc.ir.protocol import NetworkKind, Program
 from dsmc.ir.show import show
-
-if TYPE_CHECKING:
-    from dsmc.frontend.lower.requests import Inference
 
 #: A constant with a longer value is given by its definition.
 _LONGEST_VALUE = 80
@@ -70,7 +66,6 @@ class Configuration(Frozen):
     majorities: tuple[MajorityNodes, ...] = ()
     #: The punctual threads: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
-    inferences: tuple[Inference, ...] = ()
     #: The text omits the constants of standard components that the user has not set, and what these
     #: components assume of the procedures that nothing calls.
     defaults: frozenset[str] = frozenset()
@@ -93,8 +88,6 @@ class Configuration(Frozen):
         assumed = {UNPARTITIONED: ", ".join(self.unpartitioned)}
         assumed[KEPT_LINKS] = self.kept_links
         assumed.update(self._describe_assumptions())
-        for inference in self.inferences:
-            assumed.update(_describe_inference(inference))
         assumed |= {"disk": "; ".join(self.disk), "punctual": self._describe_punctual()}
         lines = (f"{name}: {text}" for name, text in assumed.items() if text)
         return [*self.bounds, *(Caveat(CaveatKind.ASSUMPTION, line) for line in lines)]
@@ -121,8 +114,6 @@ class Configuration(Frozen):
         parts.update(self._describe_assumptions())
         for majority in self.majorities:
             parts[majority.property] = majority.nodes.describe()
-        for inference in self.inferences:
-            parts.update(_describe_inference(inference))
         parts |= {
             "disk": "; ".join(self.disk),
             "punctual": self._describe_punctual(),
@@ -189,7 +180,7 @@ class Configuration(Frozen):
 
     def __str__(self) -> str:
         """Return a summary on one line, without the parts that are too long for a row of a table."""
-        parts = replace(self, assumptions=(), majorities=(), punctual=(), inferences=()).describe()
+        parts = replace(self, assumptions=(), majorities=(), punctual=()).describe()
         parts.pop("nodes", None)
         parts.pop("disk", None)
         parts.pop(UNPARTITIONED, None)
@@ -219,11 +210,6 @@ def evaluate_configuration(job: Job) -> Configuration:
             if process.is_punctual
         )
         configuration = replace(configuration, punctual=punctual)
-        if program.promises:
-            from dsmc.frontend.lower.requests import list_inferences
-
-            inferences = list_inferences(program, program.promises)
-            configuration = replace(configuration, inferences=inferences)
         if any(SERVERS in fault.flags for fault in program.faults):
             nodes = find_cap_topology(program).name_nodes()
             configuration = replace(configuration, partitioned_nodes=nodes)
@@ -258,35 +244,9 @@ def _list_unset(job: Job) -> dict[str, str]:
     return {count.name.text: "none" for count in counts if count.is_ignored}
 
 
-def _describe_inference(inference: Inference) -> Iterator[tuple[str, str]]:
-    """Yield a heading and a text for each kind of statement that was inferred for a history."""
-    name = inference.history
-
-    def cite(spans: tuple[Span, ...]) -> str:
-        return ", ".join(f"`{quote_span(span)}` ({span.source.name}:{span.line})" for span in spans)
-
-    if inference.requests:
-        advice = f"to state the requests yourself, record `{name}.request`"
-        yield f"inferred requests of {name}", f"{cite(inference.requests)}; {advice}"
-    if inference.gossip:
-        yield (
-            f"inferred gossip of {name}",
-            f"{cite(inference.gossip)}; `available` demands no update for this, so record"
-            f" `{name}.request` wherever a node asks for one",
-        )
-    if inference.refusals:
-        advice = f"to state the reason for an abort, record `{name}.cancel` or `{name}.refuse`"
-        yield (
-            f"inferred refusals of {name}",
-            f"{cite(inference.refusals)} during a partition; {advice}",
-        )
-
-
 def _list_majorities(program: Program) -> Iterator[MajorityNodes]:
     """Yield which nodes count as servers and clients for each `available(h, majority)`."""
     for promise in program.promises:
-        from dsmc.frontend.lower.requests import is_majority
-
         if is_majority(promise):
             nodes = find_topology(program, [promise.history]).name_nodes()
             yield MajorityNodes(promise.property, nodes)

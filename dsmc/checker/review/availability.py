@@ -7,15 +7,18 @@ cuts a client off from every server, no design is.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from contextlib import suppress
 
-from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.checker.expectations import find_expected_class
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
-from dsmc.frontend.pitfalls import has_partition
+from dsmc.frontend.project import Job, jobs_in
+from dsmc.frontend.quoting import list_fault_clauses
+from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.types import Role
@@ -50,19 +53,40 @@ def warn_of_availability(
     if not promises:
         return
     has_links = len(list_nodes(program.roles)) > 1
-    checks_class = find_expected_class(check.job) is not None and not check.options.properties
-    is_partition_tried = has_partition(program) or checks_class
 
     for result in results:
         promise = promises.get(result.name)
         if promise is None:
             continue
-        if result.verdict is Verdict.HOLDS and has_links and not is_partition_tried:
+        if (
+            result.verdict is Verdict.HOLDS
+            and has_links
+            and not _has_model_with_partition(check.job)
+        ):
             message = f"{result.name} holds, but no partition was tried"
             help = _suggest_fault(find_topology(program, [promise.history]), promise)
-            yield Diagnostic("D861", message, promise.span, "this model has no partition", help)
+            yield Diagnostic("D861", message, promise.span, "no model of this spec has one", help)
         elif result.shown and not promise.words:  # `majority` and `sticky` excuse such a client
             yield from _warn_of_isolated_client(program, promise, result.shown)
+
+
+def _has_model_with_partition(job: Job) -> bool:
+    """Return whether some model of a job's spec says what a partition does. The others are baselines."""
+    if _mentions_partition(job):
+        return True
+    from dsmc.checker.comparison.strict.other_models import list_other_models
+
+    # The command line may have replaced the faults, so the job's own file is read again.
+    with suppress(Mistakes):
+        if any(map(_mentions_partition, jobs_in(job.path))):
+            return True
+    return any(map(_mentions_partition, list_other_models([job])))
+
+
+def _mentions_partition(job: Job) -> bool:
+    """`expect cap` tries its own partitions, and a budget of 0 says that there are none on purpose."""
+    kinds = {clause.span.text.split()[0] for clause in list_fault_clauses(job)}
+    return find_expected_class(job) is not None or not kinds.isdisjoint(SEPARATING)
 
 
 def find_failed_request(trace: Trace, topology: Topology) -> FailedRequest:

@@ -29,7 +29,7 @@ def group_clients(program: Program, history: str) -> list[Clients]:
 
 
 class Clients:
-    """The `roles` whose nodes have events of a history or request its updates, the type of a client's
+    """The `roles` whose nodes have events of a history, the type of a client's
     `node` and of its `threads`. With `is_top_level`, the only client is the code outside the roles.
     """
 
@@ -43,13 +43,8 @@ class Clients:
             if isinstance(st, s.Event) and st.history == history and not is_recovery(st)
         ]  # fmt: skip
         self._recorders = list_recorders(program, history)
-        requesting = set()
-        for block in _code(program):
-            for st in s.walk(block):
-                if isinstance(st, s.Send | s.Broadcast) and history in st.requests:
-                    requesting.add(st.sender.type)
         candidates = () if is_top_level else program.roles
-        self.roles = [r for r in candidates if r in requesting or self.has_events(r)]
+        self.roles = [r for r in candidates if self.has_events(r)]
         self.node: t.Type = node_type(program) if self.roles else NO_NODE
         self.threads = t.Int(0, max((_threads(e) for e in self.events), default=0))
 

@@ -35,7 +35,7 @@ from dsmc.ir.traversal import walk_with_calls
 
 #: The statements that can always run. The blocks inside them are judged by themselves.
 _NEVER_BLOCKING = (
-    *(s.Assign, s.Let, s.SetLocal, s.Assert, s.Sync, s.Event, s.CallProc),
+    *(s.Assign, s.Let, s.SetLocal, s.Assert, s.Sync, s.Mark, s.Event, s.CallProc),
     *(s.If, s.For, s.Choose, s.Scoped, s.Labelled, s.Try, s.Interruptible, s.Atomic),
     *(s.Leave, s.Return, s.Break, s.Stop, s.Throw),
 )
@@ -137,8 +137,6 @@ class _WaitAnalysis:
                 return domain == x.whole(of) and where == x.TRUE
             case s.Send() | s.Broadcast():
                 return not self._has_synchronous
-            case s.Mark(kind):
-                return kind != s.GUARD
         return isinstance(statement, _NEVER_BLOCKING)
 
     def _find_components(self, process: Process) -> set[str]:

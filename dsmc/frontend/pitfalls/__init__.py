@@ -28,7 +28,6 @@ from dsmc.frontend.pitfalls import (
     threads,
 )
 from dsmc.frontend.pitfalls.suspect import Suspect
-from dsmc.ir.faults import SEPARATING
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
@@ -75,14 +74,6 @@ def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:
         from dsmc.frontend.pitfalls import sessions
 
         yield from sessions.check_clients(inlined, inlined.promises)
-    if has_partition(inlined):
-        from dsmc.frontend.pitfalls import aborts
-
-        yield from map(Suspect, aborts.check_aborts(inlined, inlined.promises))
-    if has_partition(inlined) or inlined.promises:
-        from dsmc.frontend.pitfalls import clients
-
-        yield from map(Suspect, clients.check_clients(written))
     for code in inlined.codes:
         yield from map(Suspect, effects.check_crash_writes(inlined, code))
         yield from map(Suspect, shared_steps.check_node_use(inlined, code))
@@ -117,19 +108,10 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
     yield from map(Suspect, scenarios.check_partitions(program))
 
 
-def has_partition(program: Program) -> bool:
-    """Return whether a partition may occur."""
-    return any(fault.name in SEPARATING and fault.limit != 0 for fault in program.faults)
-
-
-def warn_of_guarantees(
-    written: Program, promises: Sequence[Promise], *, is_partitioned: bool
-) -> Iterator[Diagnostic]:
+def warn_of_guarantees(written: Program, promises: Sequence[Promise]) -> Iterator[Diagnostic]:
     """Yield the warnings that qualify some guarantees which an analysis has found to hold."""
-    from dsmc.frontend.pitfalls import aborts, sessions
+    from dsmc.frontend.pitfalls import sessions
 
     inlined = procs(written)
     suspects = sessions.check_clients(inlined, promises)
     yield from apply_allowances(suspect.warning for suspect in suspects)
-    if is_partitioned:
-        yield from aborts.check_aborts(inlined, promises)

@@ -20,15 +20,16 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import find_parts
 from dsmc.frontend.lower.clients import is_invocation
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.pitfalls.threads import is_named
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.flow import list_reached
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program, RoleCode
+from dsmc.ir.simplify import simplify_block
 from dsmc.ir.traversal import rewrite_block
 
 
@@ -76,7 +77,8 @@ def _list_invocations(code: RoleCode, history: str) -> Iterator[_Invocation]:
     """Yield the invocations of a role that do not name their session."""
 
     def select(block: s.Block) -> Iterator[s.Event]:
-        events = (statement for statement in list_reached(block) if isinstance(statement, s.Event))
+        reached = list_reached(simplify_block(block))
+        events = (statement for statement in reached if isinstance(statement, s.Event))
         for event in events:
             if event.history == history and is_invocation(event) and not is_named(event):
                 yield event

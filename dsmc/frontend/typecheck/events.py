@@ -24,7 +24,6 @@ from dsmc.ir.history import (
     READY,
     RECOVER,
     REFUSE,
-    REQUEST,
     UNKNOWN,
     History,
     Method,
@@ -138,8 +137,6 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         args = (x.Make(method.asks[0], args).at(call.span),)
     args += tuple(_check_destinations(scope, one, ghost) for one in destinations)
     made = _event(scope, of, "does", method, env, thread, args)
-    if method.name == REQUEST:
-        scope.histories_with_requests.add(of.name)
     if method.name in (CANCEL, REFUSE) and _is_of_transactions(of):
         is_voluntary = method.name == CANCEL
         made = replace(made, method="abort", is_voluntary=is_voluntary, is_refusal=not is_voluntary)

@@ -24,7 +24,6 @@ from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.ir import types as t
 from dsmc.ir.history import (
     ANY_ORDER,
-    EACH,
     PER_KEY,
     RECOVERED,
     History,
@@ -321,11 +320,6 @@ def _is_known(
     if of.object == "saga" and ANY_ORDER in words and ANY_ORDER in forms and not of.delegated:
         message = f"`{ANY_ORDER}` applies only to a saga whose events name the orchestrator"
         help = f"write `{of.name}[o].step(…)` where the step takes effect"
-        scope.problems.add("D303", node.span, message, help=help)
-        return False
-    if EACH in words and EACH in forms and of.name not in scope.histories_with_requests:
-        help = f"record `{of.name}.request` wherever a node asks for an update"
-        message = f"`{EACH}` applies only to a history whose requests are recorded"
         scope.problems.add("D303", node.span, message, help=help)
         return False
     if PER_KEY in words and PER_KEY in forms and not of.has_keys:

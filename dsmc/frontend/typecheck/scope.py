@@ -178,7 +178,6 @@ class Scope:
         self.histories: dict[str, History] = {}
         self.transaction_keys: dict[str, Type] = {}  # by instance
         self.told_of_none: set[str] = set()  # histories with an event that may be of `none`
-        self.histories_with_requests: set[str] = set()
         #: For a broadcast and a role, whether the first `deliver` in that role names the role.
         self.delivers_as_pool: dict[tuple[str, str], bool] = {}
         self.objects: dict[tuple[str, tuple[Type | int, ...]], History | None] = {}  # declared ones

@@ -28,6 +28,7 @@ _TRANSFER = Need(
 _VOTE = Need("no node votes", "does", ("vote",))
 _DECISION = Need("no node decides", "does", ("decide",))
 _STEP = Need("no step takes effect", "does", ("step",))
+_REQUEST = Need("no update is requested", "does", ("request",))
 _UPDATE = Need("no update is applied", "does", ("apply",))
 _VALUE = Need("no replica shows a value", "does", ("show",))
 _UPDATED_VALUE = Need("no replica shows a value after an update", "does", ("show",), after=_UPDATE)
@@ -62,9 +63,7 @@ _NO_CYCLE = Reading(
 #: AC5 would ask too much. A node that never voted holds nothing, and presumed abort tells it no outcome.
 _VOTERS_DECIDE = Reading("a node votes yes and never decides", NO_BLOCKING)
 _EVENTUAL_DELIVERY = Reading("the replicas end with different values", "convergent")
-_EACH_REQUEST = Reading(
-    "one update answers several requests", words=("each",), premise=Premise.REQUESTS
-)
+_EACH_REQUEST = Reading("one update answers several requests", words=("each",))
 _ONE_EFFECT = Reading("a step or a compensation takes effect once too often", "exactly_once")
 _SETTLED = Reading(
     "a saga is left half done", "all_or_compensated", ("any_order",), Premise.NO_SAGA_OUTCOME
@@ -243,7 +242,7 @@ DECLARATIONS = (
         "available",
         "",
         "Gilbert and Lynch 2002",
-        needs=(_UPDATE,),
+        needs=(_REQUEST,),
         modifiers=("each",),
         stricter=(LASTING_PARTITION, _EACH_REQUEST),
         progress="A live node that requests an update gets one applied, under any partition",

@@ -80,7 +80,6 @@ class Premise(Enum):
     """What a model must have for a stricter reading to make a difference."""
 
     NONE = "nothing"
-    REQUESTS = "recorded requests for updates"
     RESTART = "a fault that restarts a node"
     DESTINATIONS = "a `send` that names its destinations"
     NO_ATOMICITY = "no `atomicity` whose recoveries or rows decide an unfinished transaction"

@@ -306,7 +306,7 @@ DECLARATIONS = (
     ),
     _availability(
         "available",
-        progress="Each transaction of a live client commits or aborts, and no partition forces an abort",
+        progress="Each transaction of a live client commits or cancels, and none is refused",
         implies=("available majority", "available sticky"),
     ),
     _availability("available majority", progress="As for operations"),

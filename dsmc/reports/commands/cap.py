@@ -149,7 +149,6 @@ def find_cap_basis(table: cap.Table) -> Basis:
     configuration = replace(
         basis.configuration,
         faults=faults.lines,
-        inferences=table.inferences,
         unpartitioned=list_unpartitioned(partitioned),
         kept_links=describe_kept_links(partitioned),
     )

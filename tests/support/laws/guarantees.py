@@ -129,11 +129,6 @@ def _judge_line(subject, promise, line):
             result.word for result in subject.check(text).results if is_never_stuck(result.prop)
         }
         return next(word for word in ("violated", "unknown", "holds") if word in words)
-    if line.startswith("history"):
-        if line.endswith("<Step>"):
-            return "unknown"  # the user has to name the steps
-        text = re.sub(rf"history {promise.history}\s*:\s*saga", line, subject.text)
-        return list_verdicts(subject.check(text))[promise.property]
     return _judge_declaration(subject, line)
 
 
@@ -165,7 +160,7 @@ def classify(subject, rng):
 
 def cap(subject, rng):
     """Each cell lists the faults under which its verdict is that of a check."""
-    if not _is_tabulated(subject):
+    if not (_is_tabulated(subject) and subject.suits_cap):
         return
     claims = []
     for row in _tabulate(subject, "cap"):

@@ -90,7 +90,8 @@ def respell_condition(subject, rng):
     report = subject.check(plain)
     states = report.statistics.states
     has_history = report.system.observers and find_nodes(subject.syntax, ast.History)
-    if has_history and not report.within and states <= _MOST_STATES_FOR_CAP:
+    is_small = not report.within and states <= _MOST_STATES_FOR_CAP
+    if has_history and is_small and subject.suits_cap:
         first, second = (_classify(subject, text, 100 + 3 * states) for text in (plain, other))
         yield confirm(second, first, f"the class {detail}")
 

@@ -22,6 +22,8 @@ from dsmc.checker.verdicts import Evidence
 from dsmc.cli import main
 from dsmc.engine.judge import expand, is_within
 from dsmc.engine.sampling import list_nearest
+from dsmc.frontend.lower.requests import list_unstated_events
+from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.syntax import ast
 from dsmc.ir.system import Assertion
 from dsmc.reduce.plan import NO_REDUCTIONS
@@ -96,6 +98,13 @@ class Subject:
     def ordinary_report(self):
         """The ordinary check. It is the first to use the `cache`, which it fills."""
         return check(strip_model(self.job), ORDINARY, cache=self.cache, on_smaller=None)
+
+    @functools.cached_property
+    def suits_cap(self):
+        """Whether the spec states the requests, the reasons for aborts and the servers that `cap` needs."""
+        program = program_of(self.job)
+        lacks_events = any(any(list_unstated_events(program, h)) for h in program.histories)
+        return not (lacks_events or find_cap_topology(program).unclear_sends)
 
     def run(self, command, *flags):
         """Return the JSON that a command prints for the spec."""

@@ -147,7 +147,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "forced-abort",
         "`available` took some aborts as responses, although a partition had forced them",
-        affected_guarantees.checks_availability_with_aborts,
+        affected_guarantees.infers_availability,
     ),
     Correction(
         "integer-overflow",

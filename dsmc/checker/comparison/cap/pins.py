@@ -21,7 +21,6 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls import warn_of_guarantees
-from dsmc.frontend.pitfalls.clients import check_partitioned_clients
 from dsmc.frontend.typecheck.models import ExpectClass
 from dsmc.ir.system import Assertion
 
@@ -54,10 +53,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
     )
     # These warnings, such as that of a failed audit, qualify the class.
     warnings = [warning for nested in search.reports.values() for warning in nested.warnings]
-    warnings += warn_of_guarantees(
-        program_of(report.job), found.list_holding(), is_partitioned=True
-    )
-    warnings += check_partitioned_clients(program_of(report.job))
+    warnings += warn_of_guarantees(program_of(report.job), found.list_holding())
     report = replace(
         report,
         attempts=(*report.attempts, entry),

@@ -102,6 +102,7 @@ class ClassSearch:
             raise Mistakes((_NO_PROPERTY,))
 
         topology = find_cap_topology(program, one_way.certain)
+        topology.require_known_servers()
         partitions = find_partitions(self._job, program, topology)
         groups = _group_requirements(requirements)
         # First check without a partition. For guarantees of consistency that is put off, since it is

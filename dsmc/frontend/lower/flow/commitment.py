@@ -27,7 +27,7 @@ from dsmc.ir.protocol import NetworkKind, Program
 
 #: The statements that can always run. The blocks inside them are judged by themselves.
 _NEVER_BLOCKING = (
-    *(s.Assign, s.Let, s.SetLocal, s.Assert, s.Sync, s.Event),
+    *(s.Assign, s.Let, s.SetLocal, s.Assert, s.Sync, s.Mark, s.Event),
     *(s.If, s.For, s.Choose, s.Scoped, s.Atomic, s.Leave),
 )
 
@@ -115,6 +115,4 @@ class Commitments:
             case s.Send() | s.Broadcast():
                 networks = (message.network for message in self._program.messages)
                 return NetworkKind.SYNCHRONOUS not in networks
-            case s.Mark(kind):
-                return kind != s.GUARD
         return isinstance(statement, _NEVER_BLOCKING)

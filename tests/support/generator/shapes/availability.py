@@ -1,4 +1,4 @@
-"""Transactions and replicas whose availability rests on what counts as a request and as a refusal."""
+"""Transactions and replicas whose availability depends on their requests and refusals."""
 
 _FAULTS = ("partition at most 1",) * 4 + (
     "partition at most 1 heals",
@@ -18,13 +18,13 @@ def write_availability(rng):
 
 def write_transactions(either):
     """The site asks a store, and may commit or abort with or without its answer."""
-    abort = either(*["h.abort"] * 6, "h.cancel", "h.refuse")
+    abort = either("h.cancel", "h.cancel", "h.refuse")
     gives_up = either(
         abort,
         abort,
         f"send Ask to Store.1; {abort}",
         f"ready := true; {abort}",
-        f"if ready {{ {abort} }} else {{ h.abort }}",
+        f"if ready {{ {abort} }} else {{ h.refuse }}",
         f"if ready {{ h.commit }} else {{ {abort} }}",
         "finish(false)",
         f"lock guard {{ {abort} }}",
@@ -89,9 +89,8 @@ guarantee available(h{"" if "Answer" not in ending else variant})"""
 
 def write_replicas(either):
     """The second site sends one message. It may update alone, pass on its state, or ask the first."""
-    request = either("", "", "", "h.request;")
-    update = f"{request} value := 1; h.apply(1); h.show(value)"
-    send = f"{either('', '', request)} send Offer({either('value', 'value', '1')}) to Site.1"
+    update = f"{either('', 'h.request;')} value := 1; h.apply(1); h.show(value)"
+    send = f"h.request; send Offer({either('value', 'value', '1')}) to Site.1"
     first, wait = either("Site.1", "Site.2"), "receive { Ack {} }"
     sending = either(
         f"action offer when not sent and self == Site.2 {{ sent := true; {send} }}",
@@ -111,7 +110,7 @@ def write_replicas(either):
         "broadcast Result(2) to Site",
         "reply Ack",
     )
-    each = either("", ", each") if "h.request" in sending else ""
+    each = either("", ", each")
     return f"""message Offer(v: 0..2)
 message Result(v: 0..2)
 message Ack

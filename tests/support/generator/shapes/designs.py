@@ -80,7 +80,7 @@ def write_local_transaction(either: Either) -> str:
     """A site reads its copy of a row, and may abort by what it has read or by what has not arrived."""
     read = either("tx.read(0, value)", "tx.read(0, value)", "tx.read(0, version)", "skip")
     test = either("version >= 1", "version >= 1", "value == 1", "value == 1 and version == 1")
-    decide = f"if {test} {{ tx.commit }} else {{ tx.{either(*['abort'] * 6, 'cancel', 'refuse')} }}"
+    decide = f"if {test} {{ tx.commit }} else {{ tx.{either('cancel', 'refuse')} }}"
     code = either(
         f"process {{ tx.begin; {read}; {decide} }}",
         f"action run when not done {{ done := true; tx.begin; {read}; {decide} }}",

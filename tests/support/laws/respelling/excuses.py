@@ -8,7 +8,6 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from dsmc.checker.api import check
-from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import find_parts
 from dsmc.ir.history import Promise
@@ -20,40 +19,22 @@ def _uses_sessions(program: Program, promise: Promise) -> bool:
     return any(part.uses_sessions for part in find_parts(program, promise))
 
 
-def _is_availability(_: Program, promise: Promise) -> bool:
-    return promise.guarantee == "available"
-
-
 #: The warnings that a guarantee may hold wrongly, each with the guarantees that it covers.
 _WARNINGS: dict[str, Callable[[Program, Promise], bool]] = {
     "D853": _uses_sessions,  # a client of several waiting actions has several sessions
-    "D854": _is_availability,  # an abort is a response, although it tests what was not read
 }
-
-
-def _has_inferred_refusals(subject: Subject, text: str, history: str) -> bool:
-    """Does the report name a `tx.abort` that counts as a refusal, and ask for its reason?"""
-    inferences = evaluate_configuration(subject.load(text)).inferences
-    return any(one.refusals for one in inferences if one.history == history)
 
 
 def find_excuse(subject: Subject, name: str, before: str, after: str, *, held: bool) -> str | None:
     """Return what explains that a property `held` only before a rewrite, or holds only after it.
 
     A warning counts only for the text in which the property holds, since a user would rely on that verdict.
-    If the rewrite makes `available` fail, it suffices that the report begins to name an abort as a refusal.
     """
     job = subject.load(before if held else after)
     program = program_of(job)
     promise = next((one for one in program.promises if name in one.list_names()), None)
     if promise is None:
         return None
-    if held and _is_availability(program, promise):
-        had, has = (
-            _has_inferred_refusals(subject, text, promise.history) for text in (before, after)
-        )
-        if has and not had:
-            return "a named refusal"
     codes = {code for code, covers in _WARNINGS.items() if covers(program, promise)}
     warnings = check(strip_model(job), PLAIN).warnings if codes else ()
     return next((f"warning {one.code}" for one in warnings if one.code in codes), None)

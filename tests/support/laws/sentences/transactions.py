@@ -68,7 +68,7 @@ def has_competing_writes(scene, _):
 
 @REASON("the abort in step {n} is a refusal, which is not a response")
 def aborts(scene, number):
-    """The law `availability` tests which aborts are refusals."""
+    """The reference interpreter tests which aborts are refusals."""
     return any(one.step == number for one in History(scene.run).find(None, "abort"))
 
 

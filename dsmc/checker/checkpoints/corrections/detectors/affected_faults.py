@@ -10,8 +10,8 @@ from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
     list_words,
 )
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import is_majority
 from dsmc.frontend.lower.backlogs import may_miss_receipts
-from dsmc.frontend.lower.requests import is_majority
 from dsmc.frontend.pitfalls.disks import list_overwritten
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast

@@ -6,7 +6,7 @@ from itertools import product
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.python.worlds import make_world
-from dsmc.checker.checkpoints.corrections.detectors.spec_features import list_nodes, list_words
+from dsmc.checker.checkpoints.corrections.detectors.spec_features import list_nodes
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import compares_recoveries, find_subject
 from dsmc.frontend.project import Job
@@ -136,19 +136,14 @@ def checks_whole_guarantee(_: Job, system: System) -> bool:
 
 
 def infers_availability(job: Job, system: System) -> bool:
-    """Return whether `available` is checked for transactions or replicas, whose requests dsmc infers.
+    """Return whether `available` is checked for transactions or replicas.
 
-    Earlier versions inferred them by how the code was written.
+    Earlier versions inferred their requests and refusals from how the code was written.
     """
     if not any(isinstance(p, Temporal) and p.form == "available" for p in system.properties):
         return False
     kinds = map(find_subject, unchosen(job).histories)
     return not {Subject.TRANSACTIONS, Subject.REPLICAS}.isdisjoint(kinds)
-
-
-def checks_availability_with_aborts(job: Job, system: System) -> bool:
-    """Return whether `available` may meet an abort, which could once count as a response even if forced."""
-    return "abort" in list_words(job) and infers_availability(job, system)
 
 
 def may_widen_history(_: Job, system: System) -> bool:

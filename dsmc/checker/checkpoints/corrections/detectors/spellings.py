@@ -12,7 +12,6 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.disk import has_log
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.recorders import note_recorders
-from dsmc.frontend.lower.requests.paths import list_reached
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
@@ -24,6 +23,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state
 from dsmc.ir.faults import PAUSE, SLOW, STOPPING
+from dsmc.ir.flow import list_reached
 from dsmc.ir.fresh import code_of, list_blocks
 from dsmc.ir.ops import WRITTEN
 from dsmc.ir.protocol import Program, Recorder
