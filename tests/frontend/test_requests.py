@@ -161,7 +161,8 @@ def test_the_interpreter_agrees_on_generated_specs(seed):
 
 
 @pytest.mark.parametrize(
-    ("name", "expected"), [("versioned_request", ["inferred-requests"]), ("token_log", [])]
+    ("name", "expected"),
+    [("versioned_request", ["inferred-requests", "forced-abort"]), ("token_log", [])],
 )
 def test_saved_work_on_availability_is_corrected(name, expected):
     (job,) = load(DATA / f"{name}.dsm")

@@ -74,7 +74,7 @@ def _has_model_with_partition(job: Job) -> bool:
     """Return whether some model of a job's spec says what a partition does. The others are baselines."""
     if _mentions_partition(job):
         return True
-    from dsmc.checker.comparison.strict.other_models import list_other_models
+    from dsmc.checker.inputs.other_models import list_other_models
 
     # The command line may have replaced the faults, so the job's own file is read again.
     with suppress(Mistakes):
