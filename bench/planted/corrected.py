@@ -270,7 +270,7 @@ CORRECTED = {
         Skip("backends.observing", "_convert_element", "plain(type, value, options)"),
     ),
     "0.12.0: `holds` does not cover the end of a saga": Fault(
-        f"{_COVERS}[holds]", Skip("checker.guarantee_parts", "map_covered_parts", "{}")
+        f"{_COVERS}[holds]", Skip("checker.expectations", "should_hold", "False")
     ),
     "0.12.0: `tolerates` does not cover the end of a saga": Fault(
         f"{_COVERS}[tolerates too much]",
@@ -628,12 +628,12 @@ CORRECTED = {
         Edit("checker.comparison.cap.classes", " and self._may_need_other_faults", " and False"),
     ),
     "0.13.0: a strict check ignores tolerated faults at rest": Fault(
-        "checker/test_guarantee_parts.py::test_a_strict_check_covers_the_part_under_the_tolerated_faults",
+        "checker/test_guarantee_parts.py::test_a_check_covers_the_part_under_the_tolerated_faults",
         Skip("checker.comparison.tolerance.pins", "_demand_parts", "()"),
     ),
     "0.13.0: a strict check ignores excuses with tolerated faults": Fault(
         "checker/test_tolerated_excuses.py::test_a_run_that_is_excused_with_the_tolerated_faults_fails",
-        Edit("checker.comparison.strict.tolerated", "if point != self._lattice.top:", "if False:"),
+        Skip("checker.comparison.tolerance.pins", "list_tolerated_readings", "()"),
     ),
     "0.13.0: another violation excuses the part of a tolerant guarantee": Fault(
         "checker/test_guarantee_parts.py"

@@ -20,7 +20,6 @@ from unittest.mock import patch
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
 from dsmc import Limits, Options, Report, Verdict, load
 from dsmc.checker.api import check
-from dsmc.checker.cache import store
 from dsmc.checker.nested.purposes import REVIEWS
 from dsmc.checker.plan.schedule import Share, SideWorkKind, list_shares
 from dsmc.engine.stop import Cause
@@ -43,9 +42,6 @@ class Mechanism:
     #: The limit of states. Without one, the check gets a time limit and two threads.
     states: int | None = None
     reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
-    is_strict: bool = False
-    #: Whether the row measures a second check, which finds the results of the first in the cache.
-    is_repeated: bool = False
 
 
 def _edit_schedule(*kinds: SideWorkKind, **fields: Any) -> dict[str, object]:
@@ -179,12 +175,6 @@ MECHANISMS = (
         Case("causal", _BENCH / "growth/causal.dsm", body="const N = 4; expect all hold"),
     ),
     Mechanism(
-        "one search for all reviews",
-        {"dsmc.checker.review.shared_search.answer_reviews": lambda *_: None},
-        Case("percolator", _BENCH / "side_work/percolator.dsm", body="expect all hold"),
-        states=100_000,
-    ),
-    Mechanism(
         "walks in C for the reviews",
         {"dsmc.checker.coverage.walks._C_MILESTONES": ()},
         Case("twopc", _BENCH / "growth/twopc.dsm", "fault"),
@@ -269,24 +259,6 @@ MECHANISMS = (
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},
         Case("skeen_multicast", _BENCH / "invariants/skeen_multicast.dsm", "target"),
         states=1_000_000,
-    ),
-    Mechanism(
-        "a budget for the test of vacuity",
-        {"dsmc.checker.review.table.VACUITY_WORK": None},
-        Case("resting_members", _BENCH / "side_work/resting_members.dsm", body="expect all hold"),
-        states=2_000_000,
-        is_strict=True,
-    ),
-    Mechanism(
-        "caching a search that was cut short",
-        {"dsmc.checker.review.excuses.stuck_readings._can_cache": lambda _: False},
-        Case(
-            "cancel_fence, checked again",
-            _BENCH / "side_work/cancel_fence.dsm",
-            body="expect all hold",
-        ),
-        states=1_000_000,
-        is_repeated=True,
     ),
     Mechanism(
         "specialised components",
@@ -386,8 +358,6 @@ def measure(mechanism: Mechanism, seconds: float, prepared: Path, *, is_enabled:
         cache = shutil.copytree(prepared, Path(folder, "cache"))
         task = partial(_check, mechanism.name, seconds, Path(folder), is_enabled)
         with patch.dict(os.environ, DSMC_CACHE=str(cache)):
-            if mechanism.is_repeated:
-                pool.submit(task).result()
             return pool.submit(task).result()
 
 
@@ -400,11 +370,9 @@ def _check(name: str, seconds: float, folder: Path, is_enabled: bool) -> Run:
         limits=limits,
         threads=1 if states else 2,
         reductions=mechanism.reductions,
-        fail_on_caveats=mechanism.is_strict,
     )
-    cache = store.cache() if mechanism.is_repeated else None
     with nullcontext() if is_enabled else disable(mechanism):
-        report = check(job, options, cache=cache)
+        report = check(job, options)
     is_wrong = any(not surprise.unknown for surprise in report.surprises)
     decided = sum(result.verdict is not Verdict.UNKNOWN for result in report.results)
     return Run(

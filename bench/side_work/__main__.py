@@ -38,7 +38,7 @@ _NOTES = f"""\
 * The *lookahead* lets the search go on while it is paused for side work. It needs two idle cores, and
   shows in the states that are reached within the time limit.
 * *states* counts the largest search. The CPU time includes start-up and compiling the model; only the
-  runtime is cached, unless a row says that the model is checked again."""
+  runtime is cached."""
 
 
 def describe_difference(run: Run, other: Run) -> str:

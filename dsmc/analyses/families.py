@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.api import Options, Report, check_variant
+from dsmc.checker.api import Options, Report, check_with_readings
+from dsmc.checker.readings.rows import apply_readings
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import WORST_FIRST, Verdict
@@ -147,9 +148,12 @@ class FamilyChecker:
         promise = state_guarantee(program, history, title)
         variant = derive(self._job, properties=(), guarantees=[promise])
         limits = self._options.limits.with_left(self._seconds_left(among))
-        self.report = check_variant(variant, replace(self._options, limits=limits), self._watch)
+        self.report = check_with_readings(
+            variant, replace(self._options, limits=limits), self._watch
+        )
 
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
+        results = [apply_readings(self._job, self.report, result) for result in results]
         worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
         worst = doubt_if_time_stops(self.report, worst)
         return Cell(

@@ -38,13 +38,11 @@ class Caveat(str):
     model, so that a caveat which several models share is reported once.
     """
 
-    __slots__ = ("kind", "property", "span", "warning")
+    __slots__ = ("kind", "property", "span")
     kind: CaveatKind
     #: The name of the property that it qualifies. Empty if it qualifies several or all.
     property: str
     span: Span
-    #: The code of a diagnostic that says the same at length, if there is one.
-    warning: str
 
     def __new__(
         cls,
@@ -52,18 +50,16 @@ class Caveat(str):
         text: str,
         property: str = "",
         span: Span = NOWHERE,
-        warning: str = "",
     ) -> Self:
         """Attach the facts to the sentence."""
         caveat = super().__new__(cls, text)
         caveat.kind = kind
         caveat.property = property
         caveat.span = span
-        caveat.warning = warning
         return caveat
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Caveat, (self.kind, str(self), self.property, self.span, self.warning)
+        return Caveat, (self.kind, str(self), self.property, self.span)
 
 
 class MethodNote(str):

@@ -1,7 +1,8 @@
 """Which `expect` line speaks for the second property of a guarantee.
 
 A guarantee such as `all_or_compensated` becomes two properties: one with its own name, and a *part*, such
-as `all_or_compensated_at_rest`. A line that names the guarantee usually concerns only the first.
+as `all_or_compensated_at_rest`. A line that names the guarantee pins only the first, and demands that the
+part holds wherever that does.
 
 A saga is the exception, because its whole promise to end lies in the part. There,
 `expect all_or_compensated holds` and `expect all_or_compensated tolerates …` *cover* the part, unless

@@ -304,14 +304,9 @@ def run(
         return report
 
     try:
-        if options.fail_on_caveats:
-            review = _prepare_review(asked, files, model, overrides, options, cache)
-            for position, job in enumerate(review.jobs):
-                asked.job(job, partial(review.check_model, check, position), code_of, get_basis)
-        else:
-            for file in files:
-                for job in asked.of(file, partial(chosen, file, model, overrides)) or ():
-                    asked.job(job, check, code_of, get_basis)
+        review = _prepare_review(asked, files, model, overrides, options, cache)
+        for position, job in enumerate(review.jobs):
+            asked.job(job, partial(review.check_model, check, position), code_of, get_basis)
     except KeyboardInterrupt as interrupt:
         asked.codes.append(LIMIT)
         if not isinstance(interrupt, _ReportedInterrupt):
@@ -339,10 +334,12 @@ def _prepare_review(
         jobs += selected
         if selected and model:
             left_out += [job for job in chosen(file, (), overrides) if job.name not in model]
-    # With other constants or faults, none of the declared models is run.
-    if asked.codes or overrides.constants or overrides.faults is not None:
+    if asked.codes:  # a file that did not load may have models of any spec
         left_out = jobs
-    return SuiteReview(jobs, options, cache, left_out)
+    # With other constants or faults, code may be dead that the declared models run.
+    is_declared = not overrides.constants and overrides.faults is None
+    judges_code = options.fail_on_caveats and is_declared
+    return SuiteReview(jobs, options, cache, left_out, judges_code=judges_code)
 
 
 def code_of(report: Report | Proof | Tolerance) -> int:
@@ -370,9 +367,9 @@ def show_progress(analyse: Callable[[Job, Watcher], A]) -> Callable[[Job], A]:
 
 
 def check_with_progress(job: Job, options: Options, cache: Cache | None) -> Report:
-    """Check a job, showing the progress of its search."""
+    """Check one model of a suite, showing the progress of its search."""
     from dsmc.checker.api import check_design
     from dsmc.cli.process.progress import progress
 
     with progress(job.name or str(job.path)) as watch:
-        return check_design(job, options, watch, cache)
+        return check_design(job, options, watch, cache, judges_vacuity=False)

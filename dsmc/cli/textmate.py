@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable
 
-from dsmc.frontend.syntax.layout import ALLOW, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
+from dsmc.frontend.syntax.layout import ALLOW, EXCUSES, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
 from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords, reserved_words
 from dsmc.frontend.typecheck.models import OUTCOMES
@@ -37,6 +37,7 @@ def render_grammar() -> str:
         "keyword.control.servers": SERVERS,
         "keyword.control.allow": ALLOW,
         "keyword.control.stuck": NEVER_STUCK,
+        "keyword.control.excuses": EXCUSES,
         "keyword.control": _match_words(reserved_words()),
         "keyword.control.contextual": _match_words(contextual | faults) + _NOT_A_NAME,
         "variable.other.constant": r"\b[A-Z][A-Z0-9_]*\b",

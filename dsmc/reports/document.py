@@ -52,8 +52,6 @@ class Cell(Frozen):
     remark: str = ""
     #: Whether it is a violation that the model expects.
     is_expected: bool = False
-    #: The names of the excuses of the `result` that the report shows as failures instead.
-    failed_excuses: frozenset[str] = frozenset()
     #: If the `result` holds but has not passed, what the page states and links to in its place.
     failed_part: FailedPart | None = None
 
@@ -153,6 +151,8 @@ def outcome(result: Result, *, expected: bool = False) -> str:
     text = click.style(result.word, fg=_COLOURS[Verdict.HOLDS if expected else result.verdict])
     if (steps := result.shown_steps) is not None:
         text += " in 1 step" if steps == 1 else f" in {steps} steps"
+    if result.reading and (violation := result.describe_violation()):
+        text += f": {violation}"
     if result.vacuity:
         text += f", {click.style(result.vacuity.text, fg='yellow')}"
     if result.vacuity_doubt:
@@ -167,4 +167,4 @@ def outcome(result: Result, *, expected: bool = False) -> str:
 def brief(result: Result) -> str:
     """A verdict for a table, without its reasons."""
     vacuity = result.vacuity and replace(result.vacuity, reasons=())
-    return outcome(replace(result, note="", vacuity=vacuity))
+    return outcome(replace(result, note="", vacuity=vacuity, reading=None))

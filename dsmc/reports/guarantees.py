@@ -2,24 +2,22 @@
 
 The checker turns `guarantee all_or_compensated(s)` into two properties: `all_or_compensated` for every
 state, and `all_or_compensated_at_rest` for quiescent states. Likewise, `durability(tx, rows)` has the part
-`durability_on_recovery`. A strict check adds stricter readings, which have names of their own. Programs see
-all these names, but a headline or a summary shows only the one that the user wrote.
+`durability_on_recovery`. Programs see both names,
+but a headline or a summary shows only the one that the user wrote.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from dsmc.base.caveats import CaveatKind
 from dsmc.checker.results import Result, Surprise
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.ir.system import System
 
-UNDER_STRICT = "under --strict"
 #: A name, or quoted code, in which names must stay as they are.
 _WORD = re.compile(r"`[^`]*`|[\w.']+(?<!\.)")
 
@@ -29,8 +27,7 @@ class FailedPart(NamedTuple):
 
     #: Such as `fails at rest`.
     text: str
-    #: The violation, if the check has kept it.
-    result: Result | None
+    result: Result
 
 
 def map_parts(system: System) -> dict[str, str]:
@@ -60,11 +57,6 @@ def rename_parts(text: str, parts: Mapping[str, str]) -> str:
     return _WORD.sub(rename, text)
 
 
-def is_excused_run(unmet: Surprise) -> bool:
-    """Return whether a strict check fails because a property excuses a run."""
-    return unmet.kind is CaveatKind.EXCUSE
-
-
 def is_plain_violation(unmet: Surprise) -> bool:
     """Return whether all that is unmet is that a property should hold, and does not."""
     is_expected_to_hold = unmet.expected == f"{unmet.property} {Verdict.HOLDS.value}"
@@ -83,24 +75,14 @@ def name_guarantee(job: Job, system: System, name: str) -> str:
     return guarantee
 
 
-def name_subject(job: Job, system: System, unmet: Surprise) -> str:
-    """Return what has failed, such as `reliable` or `reliable (under --strict)`."""
-    if is_excused_run(unmet):
-        return f"{map_parts(system).get(unmet.property, unmet.property)} ({UNDER_STRICT})"
-    return name_guarantee(job, system, unmet.property)
-
-
 def find_failed_part(
-    result: Result, system: System, results: Sequence[Result], surprises: Iterable[Surprise]
+    result: Result, system: System, results: Sequence[Result]
 ) -> FailedPart | None:
-    """Return the part or the stricter reading that keeps a property which holds from passing."""
+    """Return the part that keeps a property which holds from passing."""
     if result.verdict is not Verdict.HOLDS:
         return None
     parts = [part for part, guarantee in map_parts(system).items() if guarantee == result.name]
     for other in results:
         if other.name in parts and other.verdict is Verdict.VIOLATED:
             return FailedPart(f"fails {describe_part(other.name, result.name)}", other)
-    for unmet in filter(is_excused_run, surprises):
-        if unmet.property in (result.name, *parts):
-            return FailedPart(f"fails {UNDER_STRICT}", next(iter(unmet.counterexamples), None))
     return None

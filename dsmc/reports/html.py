@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container
+from collections.abc import Callable
 
 import click
 
@@ -15,7 +15,6 @@ from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis
 from dsmc.reports.document import Alert, Cell, Document, Table, outcome
-from dsmc.reports.excuses import list_excuse_lines
 from dsmc.reports.guarantees import rename_parts
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
@@ -59,7 +58,8 @@ def render_section(
             text = f"{text}; {cell.remark}"
         linked = link(evidence, is_good=cell.status == Verdict.HOLDS.value)
         shown = page.Cell(click.unstyle(text), cell.status, linked, cell.is_expected)
-        return _qualify(shown, cell.result, cell.failed_excuses) if cell.result else shown
+        is_qualified = cell.result is not None and cell.result.is_qualified
+        return replace(shown, is_qualified=is_qualified and cell.status == Verdict.HOLDS.value)
 
     table = document.page_table or document.table or Table((), ())
     rows = [tuple(map(render_cell, row)) for row in table.rows]
@@ -91,17 +91,6 @@ def _export_scenario(document: Document, trace: Trace) -> page.Data:
     if document.export is None:
         return {}
     return {"scenario": document.export(trace), "scenario_name": name_scenario(trace)}
-
-
-def _qualify(cell: page.Cell, result: Result, failed: Container[str]) -> page.Cell:
-    """Add to the cell of a result what it has excused."""
-    notes = list_excuse_lines(result, failed)
-    notes += [f"see warning {excuse.warning}" for excuse in result.excuses if excuse.warning]
-    return replace(
-        cell,
-        is_qualified=result.is_qualified and cell.status == Verdict.HOLDS.value,
-        notes=tuple(notes),
-    )
 
 
 def _draw_figure(name: str, source: str, notes: list[str]) -> str:

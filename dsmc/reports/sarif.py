@@ -44,8 +44,7 @@ _RULES = CODES | {
     ),
     EXCUSED: Page(
         "excused run",
-        "A guarantee holds, but a stricter reading of it is violated. `--strict` shows the"
-        " counterexample.",
+        "A guarantee holds, but a stricter reading of it is violated.",
     ),
     CaveatKind.VACUITY.value: Page(
         "vacuous property", "A property holds only because nothing happens that could violate it."
@@ -54,7 +53,8 @@ _RULES = CODES | {
         "dead code", "A handler, timeout or action runs in no model of its spec."
     ),
     CaveatKind.INCOMPLETE_REVIEW.value: Page(
-        "incomplete review", "A search for an excuse, for vacuity or for a warning was cut short."
+        "incomplete review",
+        "A stricter reading, or a search for vacuity or for a warning, was cut short.",
     ),
     CaveatKind.UNSAVED_WORK.value: Page("unsaved work", "A checkpoint could not be written."),
     UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from dsmc.base.files import may_replace
 from dsmc.base.frozen import Frozen
-from dsmc.checker.expectations import find_expected_class, list_accepted_excuses
+from dsmc.checker.expectations import find_expected_class
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
@@ -104,21 +104,6 @@ def find_settled_class(report: Report) -> Settled | None:
     if not is_class_decided(report, expected):
         return None
     return _settle_folder(report, name_class_folder(report.job))
-
-
-def name_excuse_folder(report: Report) -> str:
-    """Return the name of the folder for the excused runs that fail a strict check."""
-    return f"{report.job.name or report.system.title}-excused"
-
-
-def find_settled_excuses(report: Report) -> Settled | None:
-    """Return the folder of the excused runs, unless a check leaves open which old ones still apply."""
-    for result in (*report.results, *report.tolerated_results):
-        accepted = list_accepted_excuses(report.job, result.name)
-        has_untraced = any(not e.counterexample and e.name not in accepted for e in result.excuses)
-        if result.verdict is Verdict.UNKNOWN or result.excuse_doubt or has_untraced:
-            return None
-    return _settle_folder(report, name_excuse_folder(report))
 
 
 def _settle_folder(report: Report, folder: str) -> Settled:

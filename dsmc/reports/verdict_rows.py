@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
@@ -22,11 +23,9 @@ from dsmc.frontend.typecheck.models import ExpectProperty
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
 from dsmc.reports.guarantees import (
-    UNDER_STRICT,
     FailedPart,
     describe_part,
     find_failed_part,
-    is_excused_run,
     map_parts,
 )
 from dsmc.reports.kinds import list_kind_rows
@@ -72,7 +71,7 @@ class VerdictRows:
             self._listed.append(result)
 
     def list_for_terminal(self) -> list[Row]:
-        """Return a row for each property. Clauses and stricter readings get theirs at the full level."""
+        """Return a row for each property. Clauses get theirs at the full level."""
         rows = []
         for result in self._listed:
             cell = self._build_cell(result)
@@ -83,8 +82,6 @@ class VerdictRows:
             if self._is_full:
                 rows += self._list_clause_rows(result)
             rows += list_kind_rows(result)
-            if self._is_full:
-                rows += [(f"  {run.name}", build_cell(run)) for run in _list_excused_runs(result)]
         return [*rows, *self._fold_assertions()]
 
     def list_for_page(self) -> list[Row]:
@@ -105,12 +102,9 @@ class VerdictRows:
             elif self._adds_to(guarantee, result):
                 own_rows.append((f"  {describe_part(result.name, guarantee.name)}", cell))
             own_rows += [*self._list_clause_rows(result), *list_kind_rows(result)]
-            # The property's own row links to the first of these runs.
-            for run in _list_excused_runs(result)[1:]:
-                own_rows.append((f"  {UNDER_STRICT}", build_cell(run)))
 
             evidence = failed.result if failed else result
-            is_expected = evidence is not None and evidence.name in self._expected
+            is_expected = evidence.name in self._expected
             rows += _mark_expected(own_rows) if is_expected else own_rows
         return [*rows, *self._fold_assertions()]
 
@@ -121,20 +115,19 @@ class VerdictRows:
         failed = self._find_failed_part(guarantee)
         if failed is None or len(part.caveats) > 1:
             return True
-        return all(failed.result is not run for run in (part, *_list_excused_runs(part)))
+        return failed.result is not part
 
     def _build_cell(self, result: Result) -> Cell:
         cell = build_cell(result, expected=is_ruled_out(self._report.job, result))
-        if self._is_full:
-            return cell
-        excused = filter(is_excused_run, self._report.surprises)
-        own = (unmet for unmet in excused if unmet.property == result.name)
-        shown = (run.name for unmet in own for run in unmet.counterexamples if run.shown)
-        return replace(cell, failed_excuses=frozenset(shown))
+        vacuous = (unmet for unmet in self._report.surprises if unmet.kind is CaveatKind.VACUITY)
+        if any(unmet.property == result.name for unmet in vacuous):
+            text = f"{click.style('unknown', fg='yellow')} ({click.unstyle(cell.text)})"
+            return replace(cell, text=text, status=Verdict.UNKNOWN.value)
+        return cell
 
     def _find_failed_part(self, result: Result) -> FailedPart | None:
         report = self._report
-        return find_failed_part(result, report.system, report.results, report.surprises)
+        return find_failed_part(result, report.system, report.results)
 
     def _list_clause_rows(self, result: Result) -> list[Row]:
         clauses = judge_clauses(self._report.system, result)
@@ -162,10 +155,6 @@ def _put_parts_below(results: Sequence[Result], parts: Mapping[str, str]) -> lis
         return positions[result.name], False
 
     return sorted(results, key=rank)
-
-
-def _list_excused_runs(result: Result) -> list[Result]:
-    return [excuse.counterexample for excuse in result.excuses if excuse.counterexample]
 
 
 def _list_expected_violations(report: Report | Simulation | Proof) -> set[str]:

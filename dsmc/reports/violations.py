@@ -17,17 +17,17 @@ Example:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import Frozen, replace
-from dsmc.checker.results import Excuse, Result, Surprise
+from dsmc.checker.results import Result, Surprise
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.cause_places import locate_cause
 from dsmc.reports.example_designs import find_example
-from dsmc.reports.guarantees import is_excused_run, map_parts, name_guarantee, name_subject
+from dsmc.reports.guarantees import map_parts, name_guarantee
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
 from dsmc.traces.record.data import TraceData
@@ -49,44 +49,12 @@ class Violation(Frozen):
 
     @property
     def name(self) -> str:
-        """What is violated, such as `reliable` or `reliable (under --strict)`."""
+        """What is violated, such as `reliable` or `reliable (at rest)`."""
         return self.trace.subject or self.trace.name
 
 
 def describe_violation(job: Job, system: System, result: Result) -> Violation:
     """Return the violation that a result with a trace shows."""
-    return _describe(job, system, result, result.name, name_guarantee(job, system, result.name))
-
-
-def list_unmet_violations(job: Job, system: System, unmet: Surprise) -> list[Violation]:
-    """Return the runs of other checks that contradict an expectation, such as an excused run."""
-    found = [result for result in unmet.counterexamples if result.shown]
-    if not (found and is_excused_run(unmet)):
-        return [describe_violation(job, system, result) for result in found]
-
-    (result,) = found
-    violation = _describe(job, system, result, unmet.property, name_subject(job, system, unmet))
-    advice = list(violation.advice)
-    if unmet.tolerated_faults:
-        advice.append(
-            f"note: this was found with {unmet.tolerated_faults}, as in a `tolerates` line"
-        )
-    if unmet.excuse:
-        advice += _explain_excuse(unmet.excuse)
-    if job.name:  # otherwise the report offers a whole model
-        advice.append(f"help: {unmet.describe_acceptance()}")
-    return [replace(violation, advice=tuple(advice))]
-
-
-def _explain_excuse(excuse: Excuse) -> Iterator[str]:
-    """Yield what the run of a stricter reading does not show by itself."""
-    if excuse.changes_model and excuse.statement:
-        yield f"note: this is a run of the model with `{excuse.statement}`"
-    elif not (excuse.statement or excuse.warning):
-        yield f"help: {excuse.advice}"
-
-
-def _describe(job: Job, system: System, result: Result, name: str, subject: str) -> Violation:
     trace = result.shown
     assert trace is not None
     cause = None
@@ -96,10 +64,18 @@ def _describe(job: Job, system: System, result: Result, name: str, subject: str)
     helps = [result.hint] if result.hint else []
     if example := find_example(result.prop, trace):
         helps.append(f"for a design without this anomaly, see `dsmc examples {example}`")
+    subject = name_guarantee(job, system, result.name)
     if subject != trace.name:
-        trace = _rename(trace, system, map_parts(system).get(name, name), subject)
+        trace = _rename(trace, system, map_parts(system).get(result.name, result.name), subject)
     advice = tuple(f"help: {text}" for text in helps)
     return Violation(result, trace, cause, advice)
+
+
+def list_unmet_violations(job: Job, system: System, unmet: Surprise) -> list[Violation]:
+    """Return the runs of other checks that contradict an expectation."""
+    return [
+        describe_violation(job, system, result) for result in unmet.counterexamples if result.shown
+    ]
 
 
 def _rename(trace: Trace, system: System, name: str, subject: str) -> Trace:

@@ -13,7 +13,7 @@ from click.testing import CliRunner
 from dsmc.analyses.cap import cap
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, Report, check, check_variant, load
+from dsmc.checker.api import Options, Report, check, check_with_readings, load
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.frontend.project import Overrides
@@ -186,9 +186,9 @@ def test_all_searches_share_the_time(spec: Write, monkeypatch: pytest.MonkeyPatc
 
     def record(variant, options, watch):
         given.append(options.limits.seconds)
-        return check_variant(variant, options, watch)
+        return check_with_readings(variant, options, watch)
 
-    monkeypatch.setattr("dsmc.analyses.cap.check_variant", record)
+    monkeypatch.setattr("dsmc.analyses.cap.check_with_readings", record)
     cap(*load(spec(CP)), Options(limits=Limits(seconds=1000)))
     assert given == sorted(set(given), reverse=True)
     assert 400 < given[0] <= 500

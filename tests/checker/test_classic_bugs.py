@@ -31,23 +31,20 @@ REMARKS = {
     "causal_side_channel": "D884",
     "commit_blocking_polls": "guarantee atomic_commit(k, ac5) never stuck",
     "commit_endless_polling": "guarantee no_blocking(k) never stuck",
-    "commit_in_doubt": "D807",
+    "commit_in_doubt": "guarantee atomic_commit(k, ac5, recovered)",
     "commit_lost_decision": "guarantee no_blocking(k)",
     "commit_silent_abort": "guarantee no_blocking(k)",
     "commit_unlogged_prepare": "guarantee no_blocking(k)",
     "conv_endless_repair": "guarantee convergent(c) never stuck",
-    "conv_no_catch_up": "D807",
+    "conv_no_catch_up": "guarantee convergent(c, recovered)",
     "fifo_stale_copy": "guarantee no_duplication(b)",
-    "mr_time_travel": "guarantee monotonic_reads(h, real_time)",
     "mw_single_read": "vacuous",
     "once_dual_write": "guarantee exactly_once(b, recovered)",
-    "once_early_ack": "D807",
+    "once_early_ack": "guarantee exactly_once(b, recovered)",
     "reliable_deaf_role": "D883",
     "reliable_heartbeat": "guarantee reliable(b) never stuck",
     "reliable_stuck_retry": "guarantee reliable(b) never stuck",
     "ryw_client_restart": "guarantee read_your_writes(h, recovered)",
-    "ryw_read_then_write": "guarantee read_your_writes(h, real_time)",
-    "ryw_skewed_clock": "guarantee read_your_writes(h, real_time)",
     "saga_double_refund": "guarantee exactly_once(s)",
     "saga_empty_refund": "guarantee exactly_once(s)",
     "saga_local_repeat": "guarantee exactly_once(s)",
@@ -57,11 +54,17 @@ REMARKS = {
     "total_slot_reused": "guarantee uniform_total_order(b)",
     "tx_acid_crashed_writer": "guarantee no_uncommitted_read(tx)",
     "tx_crashed_writer": "guarantee no_uncommitted_read(tx)",
-    "tx_double_insert": "no phantom(tx)",
-    "tx_fractured_query": "no phantom(tx)",
     "tx_half_installed": "guarantee no_uncommitted_read(tx)",
     "tx_late_request": "guarantee serializable_effects(tx, [1: Store.balance])",
     "tx_unvalidated_replay": "guarantee serializable_effects(tx)",
+}
+#: The bugs that only a stated guarantee finds, because correct designs with the named one violate it too.
+NEEDED_LINES = {
+    "mr_time_travel": "guarantee monotonic_reads(h, real_time)",
+    "ryw_read_then_write": "guarantee read_your_writes(h, real_time)",
+    "ryw_skewed_clock": "guarantee read_your_writes(h, real_time)",
+    "tx_double_insert": "no phantom(tx)",
+    "tx_fractured_query": "no phantom(tx)",
 }
 #: The corrected designs that still get a remark.
 REMARKS_ON_FIXES = {
@@ -149,18 +152,21 @@ def list_remarks(report):
     real = report.result("real")
     remarks = {warning.code for warning in report.warnings if warning.span != real.prop.span}
     for result in report.results:
-        if result is real:
+        if result is real or result.reading:
             continue
         remarks |= {result.word, result.excuse_doubt}
-        remarks |= {excuse.warning or excuse.statement or excuse.run for excuse in result.excuses}
+        remarks |= {excuse.statement for excuse in result.excuses}
         if result.vacuity:
             remarks.add("vacuous")
     return remarks - {"holds", ""}
 
 
 @pytest.mark.parametrize("name", DESIGNS)
-def test_no_bug_is_silent(name):
-    report = check(load_design(name), OPTIONS)
+def test_no_bug_is_silent(name, spec):
+    job = load_design(name)
+    if line := NEEDED_LINES.get(name):
+        (job,) = load(spec(f"{DESIGNS[name].read_text()}\n{line}"))
+    report = check(job, OPTIONS)
     if name != "avail_heals":  # its `real` fails only under a lasting partition
         assert report.result("real").verdict is Verdict.VIOLATED
     assert REMARKS.get(name, "violated") in list_remarks(report)

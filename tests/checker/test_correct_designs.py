@@ -17,14 +17,9 @@ class Remedy(NamedTuple):
     replacements: dict[str, str]
 
 
-ACCEPTANCE = (
-    "model main { expect read_your_writes excuses read_your_writes_real_time;"
-    " expect monotonic_reads excuses monotonic_reads_real_time }"
-)
 REMEDIES = {
-    "bayou": Remedy(ACCEPTANCE, {"\nhistory ": f"\n{ACCEPTANCE}\nhistory "}),
     "crdt_counter": Remedy(
-        "on restart { c.show(", {"on restart {": "on restart { c.show(total());"}
+        "excuses convergent_recovered", {"on restart {": "on restart { c.show(total());"}
     ),
     "saga_savepoint": Remedy(
         "`end(true, required_steps)`",
@@ -44,7 +39,7 @@ REMEDIES = {
 def test_the_report_is_clean(run_dsmc, spec, path):
     text = path.read_text()
     if remedy := REMEDIES.get(path.stem):
-        assert remedy.advice in run_dsmc("check", "--strict", path).output
+        assert remedy.advice in run_dsmc("check", path).output
         for old, new in remedy.replacements.items():
             text = text.replace(old, new)
 

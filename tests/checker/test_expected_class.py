@@ -152,7 +152,7 @@ def test_json_has_the_run(run_dsmc, spec):
 
 def test_a_design_without_a_class_fails(spec):
     text = write_model("AP", "AP").replace("end reg.read -> v", "skip")
-    (unmet,) = check(*load(spec(text))).surprises
+    *_, unmet = check(*load(spec(text))).surprises
     assert not unmet.unknown
     assert unmet.found.startswith("no class, because linearizable holds")
 

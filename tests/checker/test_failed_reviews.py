@@ -1,4 +1,4 @@
-"""A review that fails costs no verdict, but a strict check does not pass without it."""
+"""A review that fails costs no verdict, but a check does not pass without one that could take it back."""
 
 from functools import partial
 
@@ -19,7 +19,7 @@ quiescent paid { Till.cash == 1 }
 """
 MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
-EXCUSES = "dsmc.checker.review.excuses.review._Review.adopt_warnings"
+EXCUSES = "dsmc.checker.readings.stuck.decide_stuck_states"
 DEAD_CODE = "dsmc.checker.comparison.strict.suite.SuiteReview._search"
 HANDLERS = "dsmc.checker.review.covering.find_unused_handlers"
 
@@ -44,7 +44,6 @@ def run(run_dsmc):
 @pytest.mark.parametrize(
     ("command", "review"),
     [
-        ("check", EXCUSES),
         ("check", HANDLERS),
         ("test", DEAD_CODE),
     ],
@@ -68,9 +67,10 @@ def test_nothing_holds_without_the_search_for_doubts(run, command, spec, break_r
 @pytest.mark.parametrize("error", [KeyError, MemoryError])
 @pytest.mark.parametrize("review", [WARNINGS, EXCUSES, DEAD_CODE])
 @pytest.mark.parametrize("command", ["check", "test"])
-def test_a_strict_check_is_unknown(run, command, review, error, spec, break_review):
+def test_the_check_is_unknown(run, command, review, error, spec, break_review):
     break_review(review, error)
-    result = run(command, spec(TILL + MODEL), "--strict")
+    flags = ["--strict"] if review == DEAD_CODE else []
+    result = run(command, spec(TILL + MODEL), *flags)
     assert result.exit_code == 3, result.output
 
 
@@ -95,15 +95,13 @@ role Client {
 guarantee linearizable(r)
 model m { expect all hold; expect Client.Unsent unused }
 """
-SWITCHES = ({"coverage": True}, {"strict": True})
+SWITCHES = ({"coverage": True}, {"strict": True}, {"reductions": dsmc.Reductions(after=0)})
 ROWS = (table.VACUOUS_GUARANTEES, *table.REVIEWS)
 
 
 @pytest.mark.parametrize("error", [KeyError(), LimitReached("time", 1)], ids=["bug", "limit"])
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row.run.__name__)
-def test_a_failed_row_keeps_the_verdicts_and_makes_a_strict_check_unknown(
-    row, error, spec, monkeypatch
-):
+def test_a_failed_row_keeps_the_verdicts_and_says_so(row, error, spec, monkeypatch):
     calls = []
 
     def fail(*_):
@@ -124,6 +122,7 @@ def test_a_failed_row_keeps_the_verdicts_and_makes_a_strict_check_unknown(
     assert calls
     assert {result.word for result in report.results} == {"holds"}
     report = apply_doubts(report)
-    assert report.surprises
+    is_noted = any("not checked for" in note for note in report.notes)
+    assert report.surprises or (is_noted and row.record_gap is table._note_gap)
     assert all(unmet.unknown for unmet in report.surprises)
     assert ("D847" in [warning.code for warning in report.warnings]) == isinstance(error, KeyError)

@@ -5,9 +5,6 @@ import pytest
 from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check
-from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.plan.schedule import VACUITY_WORK
-from dsmc.checker.review import antecedents
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.common import ROOT
@@ -173,48 +170,7 @@ def test_a_condition_that_keeps_turning_false_still_gets_its_warning(job):
     )
     report = check(job(text + "faults { duplicate }"), IN_PYTHON)
     assert "fresh messages" in [entry.description for entry in report.attempts]
-    (warning,) = (warning for warning in report.warnings if warning.code == "D830")
-    assert "keeps turning false" in warning.label
-
-
-def test_a_reading_that_its_budget_cut_short_is_cached(job, tmp_path, monkeypatch):
-    """A larger budget searches again."""
-    text = """var count: 0..5000 = 0
-fair action step when count < 5000 { count += 1 }
-quiescent done { count == 5000 }
-"""
-    options = Options(engine="python", threads=1, reductions=Reductions(quiescence=False))
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
-    monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
-    monkeypatch.setattr("dsmc.checker.plan.schedule.STUCK_SHARE", 0)
-
-    def check_with_budget(work):
-        monkeypatch.setattr("dsmc.checker.plan.schedule.LEAST_STUCK_WORK", work)
-        report = check(job(text), options, cache=cache)
-        has_searched = any(entry.reason == "stuck" for entry in report.attempts)
-        return has_searched, bool(report.result("done").excuse_doubt)
-
-    assert check_with_budget(0.01) == (True, True)
-    assert check_with_budget(0.01) == (False, True)
-    assert check_with_budget(9.0) == (True, False)
-
-
-@pytest.mark.parametrize("premise", ["", "writes == 2 implies "])
-def test_the_test_of_vacuity_makes_way_for_the_stuck_states(job, monkeypatch, premise):
-    """It is repeated afterwards only if its answer still matters."""
-    budgets = []
-
-    def run_out_of_budget(_check, report, work=None):
-        budgets.append(work)
-        doubt = antecedents.OUT_OF_BUDGET if work else ""
-        return [replace(report.result("agree"), vacuity=None, vacuity_doubt=doubt)]
-
-    monkeypatch.setattr(antecedents, "_search_antecedents", run_out_of_budget)
-    text = GOSSIP.replace("never stuck agree { ", f"quiescent agree {{ {premise}")
-    report = check(job(text), replace(IN_PYTHON, fail_on_caveats=True))
-    assert budgets == ([VACUITY_WORK, None] if premise else [VACUITY_WORK])
-    result = report.result("agree")
-    assert (result.word, result.vacuity_doubt, result.excuse_doubt) == ("holds", "", "")
+    assert "keeps turning false" in report.result("agree_never_stuck").note
 
 
 def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():

@@ -1,8 +1,8 @@
-"""Which `expect` lines cover the part at rest of a guarantee, and what a model passes without."""
+"""Which `expect` lines cover the part at rest of a guarantee."""
 
 import pytest
 
-from dsmc import Options, load
+from dsmc import load
 from dsmc.checker.api import check
 
 #: One loss keeps the saga from ending.
@@ -75,16 +75,9 @@ def test_the_failure_names_the_line_that_accepts_it(run):
 
 @pytest.mark.parametrize("command", ["check", "test"])
 @pytest.mark.parametrize("verdict", ["violated", "unknown"])
-def test_another_guarantee_passes_with_a_warning(run, command, verdict):
-    result = run(
-        ONCE,
-        is_saga=False,
-        is_undecided=verdict == "unknown",
-        command=command,
-    )
-    assert result.exit_code == 0
-    (warning,) = [line for line in result.output.splitlines() if "covers it" in line]
-    assert f"is {verdict}" in warning
+def test_no_other_guarantee_passes_without_its_part(run, command, verdict):
+    result = run(ONCE, is_saga=False, is_undecided=verdict == "unknown", command=command)
+    assert result.exit_code == {"violated": 1, "unknown": 3}[verdict]
 
 
 def test_a_simulation_does_not_warn_of_an_unknown_part(run_dsmc, spec):
@@ -103,7 +96,7 @@ def test_no_summary_says_holds_below_a_run_against_the_part(run, name):
     assert f"write `expect {name}_at_rest violated`" in result.output
 
 
-def test_a_strict_check_covers_the_part_under_the_tolerated_faults(spec):
+def test_a_check_covers_the_part_under_the_tolerated_faults(spec):
     text = """
     history b: broadcast<1..1>
     message M
@@ -117,14 +110,13 @@ def test_a_strict_check_covers_the_part_under_the_tolerated_faults(spec):
     }
     """
 
-    def list_failures(line, *, is_strict):
+    def list_failures(line):
         (job,) = load(spec(text % line))
-        return check(job, Options(fail_on_caveats=is_strict)).surprises
+        return check(job).surprises
 
-    (failure,) = list_failures("", is_strict=True)
+    (failure,) = list_failures("")
     assert failure.found == "violated with lose at most 1"
-    assert not list_failures(failure.accepted_by, is_strict=True)
-    assert not list_failures("", is_strict=False)
+    assert not list_failures(failure.accepted_by)
 
 
 def test_another_violation_does_not_excuse_the_part_of_a_tolerant_guarantee(spec):
@@ -142,6 +134,5 @@ def test_another_violation_does_not_excuse_the_part_of_a_tolerant_guarantee(spec
     }
     """
     (job,) = load(spec(text))
-    (failure,) = check(job, Options(fail_on_caveats=True)).surprises
+    (failure,) = check(job).surprises
     assert failure.accepted_by == "expect exactly_once_at_rest violated"
-    assert not check(job).surprises

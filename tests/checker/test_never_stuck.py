@@ -128,7 +128,7 @@ def test_each_node_agrees_with_the_interpreter(law, name):
 
 def test_a_quiescent_property_is_not_stuck_if_the_nodes_take_turns(decide):
     result = decide(LIMITS["nodes in turn"][0].replace("never stuck", "quiescent"))
-    assert [excuse.name for excuse in result.excuses] == ["D830"]  # it keeps turning false
+    assert [excuse.name for excuse in result.excuses] == ["stuck"]  # it keeps turning false
 
 
 def test_the_picture_marks_the_point_of_no_return_and_draws_the_loop_once(decide):

@@ -47,8 +47,8 @@ guarantee no_blocking(k, recovered)
 """
 
 
-def test_presumed_abort_passes_a_strict_check(run_dsmc, spec):
-    done = run_dsmc("check", spec(PRESUMED_ABORT), "--strict")
+def test_presumed_abort_passes(run_dsmc, spec):
+    done = run_dsmc("check", spec(PRESUMED_ABORT))
     assert done.exit_code == 0
     assert "excuses" not in done.output
 
@@ -59,8 +59,8 @@ def test_a_stated_ac5_requires_a_decision_of_a_shard_that_never_voted(spec):
     assert (found["atomic_commit_ac5"], found["no_blocking"]) == ("violated", "holds")
 
 
-def test_a_blocked_voter_fails_a_strict_check(run_dsmc, spec):
-    done = run_dsmc("check", spec(SILENT + "model m { expect all hold }"), "--strict")
+def test_a_blocked_voter_fails(run_dsmc, spec):
+    done = run_dsmc("check", spec(SILENT + "model m { expect all hold }"))
     assert done.exit_code == 1
     assert "voted yes and never decides" in done.output
     assert "`expect atomicity excuses no_blocking`" in done.output
@@ -82,5 +82,5 @@ def test_only_the_form_with_recovered_covers_a_restarted_voter(spec, reductions)
 )
 def test_a_line_that_accepts_another_excuse_gets_its_replacement(spec, text, advice):
     model = "model m { expect atomicity excuses atomic_commit_ac5 }"
-    (surprise,) = check(*load(spec(text + model))).surprises
+    *_, surprise = check(*load(spec(text + model))).surprises
     assert advice in surprise.found

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Mistakes, Options, load
 from dsmc.checker.api import check
-from dsmc.checker.review.excuses import half_transactions
+from dsmc.checker.readings import half_transactions
 from tests.support.common import ROOT
 
 DISCARD = ("DISCARD = false", "DISCARD = true")
@@ -34,7 +34,7 @@ def list_remarks(report):
         assert result.word != "unknown"
         assert not result.excuse_doubt
         remarks |= {excuse.name for excuse in result.excuses}
-        if result.trace and result.trace.diagnosis:
+        if result.trace and result.trace.diagnosis and not result.reading:
             remarks.add(result.trace.diagnosis.name)
     return remarks
 
@@ -74,9 +74,9 @@ def test_a_commit_that_the_sample_misses_is_found(run, monkeypatch):
     assert not list_remarks(run("timeout_retry", UNKNOWN))
 
 
-def test_a_strict_check_shows_the_half_transaction(run):
-    (excuse,) = run("disconnect_commits", fail_on_caveats=True).result("atomicity").excuses
-    assert "takes effect with key 1 := 1," in excuse.counterexample.trace.diagnosis.sentence
+def test_a_check_shows_the_half_transaction(run):
+    result = run("disconnect_commits").result("half_transaction")
+    assert "takes effect with key 1 := 1," in result.trace.diagnosis.sentence
 
 
 def test_a_violation_from_the_order_of_recording_says_so(run):

@@ -74,8 +74,6 @@ def test_the_bug_stays_reported(spec, name):
     )
     results = check(*load(spec(text)), options, on_smaller=None).results
 
-    excuses = [
-        excuse for result in results for excuse in result.excuses if excuse.warning != "D830"
-    ]
-    is_reported = bool(excuses) or any(result.word == "violated" for result in results)
+    violated = [result for result in results if result.word == "violated"]
+    is_reported = any(result.steps is not None for result in violated)
     assert is_reported != (name in REPAIRED)

@@ -153,12 +153,11 @@ def test_a_loop_at_the_bound_stays_undecided(run):
     assert not list_merged_graphs(report)
 
 
-def test_the_stricter_reading_still_sees_a_local_loop(run, monkeypatch):
-    monkeypatch.setattr("dsmc.checker.review.shared_search.answer_reviews", lambda *_: None)
+def test_the_stricter_reading_still_sees_a_local_loop(run):
     text = SPINNER + "quiescent p { n < 2 }"
     report = run(text, ONLY_MERGING)
     assert not list_merged_graphs(report)
-    assert "repeats" in str(get_result(report).excuses)
+    assert report.result("p_never_stuck").word == "violated"
 
 
 def test_an_expected_length_keeps_the_steps_single(run):

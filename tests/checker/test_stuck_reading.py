@@ -1,17 +1,14 @@
-"""A property that holds at rest says so if a run gets stuck, and a correct retry gets only a note.
+"""A property that holds at rest fails if a run gets stuck, and a correct retry gets only a note.
 
 The designs in `tests/data/stuck/` are model-labelled.
 """
 
 import pytest
 
-from dsmc import Options, Overrides, load
+from dsmc import Limits, Options, Overrides, load
 from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.plan import schedule
 from dsmc.checker.results import Vacuous
-from dsmc.checker.review import shared_search
-from dsmc.checker.review.warnings import find_warnings
 from tests.support.common import ROOT
 
 DESIGNS = {path.stem: path.read_text() for path in ROOT.glob("tests/data/stuck/*.dsm")}
@@ -61,18 +58,29 @@ def list_excuses(report):
     return [excuse for result in report.results for excuse in result.excuses]
 
 
+def find_failed_reading(report):
+    return next(result for result in report.results if result.reading)
+
+
 def has_note(report):
     return any(NOTE in note for note in report.notes)
 
 
 @pytest.mark.not_in_ci(but=["short_watchdog", "stuck_undo"])
 @pytest.mark.parametrize("name", BUGS)
-def test_a_bug_holds_with_an_excuse_that_names_its_steps(run, name):
+def test_a_bug_violates_the_reading_by_a_run_with_its_steps(run, name):
     report = run(DESIGNS[name])
-    assert {result.word for result in report.results} == {"holds"}
-    since, repeated = list_excuses(report)[0].run.split(", and repeats ")
-    assert f"stuck after `{BUGS[name][0]}" in since
-    assert BUGS[name][1] in repeated
+    violated = [result for result in report.results if result.word != "holds"]
+    trace = violated[0].trace
+    assert violated[0].reading or "saga" in DESIGNS[name]  # a saga may never be stuck
+    assert report.surprises
+
+    def name_step(step):
+        node = "" if step.lane is None or step.is_server_step else trace.lanes[step.lane].name
+        return f"{node}: {step.title}" if node else step.title
+
+    assert name_step(trace.steps[trace.decisive]).startswith(BUGS[name][0])
+    assert any(BUGS[name][1] in name_step(step) for step in trace.steps[trace.loop + 1 :])
     assert not has_note(report)
 
 
@@ -87,8 +95,8 @@ def test_a_fix_gets_at_most_a_note(run, name):
     assert has_note(report) == (name != "short_watchdog")  # that fix leaves no loop
 
 
-@pytest.mark.not_in_ci(but=["stuck_undo"])
-@pytest.mark.parametrize("name", ["forgotten_outcome", "polling_shard", "stuck_undo"])
+@pytest.mark.not_in_ci(but=["polling_shard"])
+@pytest.mark.parametrize("name", ["forgotten_outcome", "polling_shard"])
 def test_the_named_line_gives_a_violation(run, name):
     line = list_excuses(run(DESIGNS[name]))[0].statement
     report = run(DESIGNS[name].split("\nguarantee")[0] + f"\n{line}")
@@ -96,8 +104,8 @@ def test_the_named_line_gives_a_violation(run, name):
 
 
 def test_a_plain_action_that_could_help_is_named(run):
-    assert "plain action `edit` could help" in list_excuses(run(DESIGNS["stale_setting"]))[0].run
-    assert "plain action" not in list_excuses(run(DESIGNS["bug_fixed_order"]))[0].run
+    assert "`edit`" in find_failed_reading(run(DESIGNS["stale_setting"])).hint
+    assert "fair" not in find_failed_reading(run(DESIGNS["bug_fixed_order"])).hint
 
 
 @pytest.mark.parametrize(("faults", "is_stuck"), [("lose", False), ("crash Bank at most 1", True)])
@@ -109,9 +117,10 @@ def test_a_call_is_stuck_only_if_its_server_is_gone(run, faults, is_stuck):
 
 def test_a_condition_that_keeps_turning_false_gets_advice_that_works(run):
     text = DESIGNS["ok_sweeper_lock"]
-    (warning,) = run(text).warnings
-    assert warning.code == "D830"
-    assert "`never stuck released { … }`" in warning.help
+    result = run(text).result("released_never_stuck")
+    assert result.word == "violated"
+    assert "keeps turning false" in result.note
+    assert "`never stuck released { … }`" in result.hint
 
     advised = run(text.replace("quiescent", "never stuck"))
     assert advised.result("released").word == "holds"
@@ -119,15 +128,12 @@ def test_a_condition_that_keeps_turning_false_gets_advice_that_works(run):
     assert not advised.result("released").is_qualified
 
 
-def test_an_undecided_loop_gets_the_warning(run):
-    (warning,) = run(DESIGNS["bug_network_bound"]).warnings
-    assert "may be stuck: a loop has no way out within the `explore while` bound" in warning.label
-
-
-def test_an_undecided_loop_is_no_excuse(run):
+def test_an_undecided_loop_is_unknown(run):
     report = run(DESIGNS["bug_network_bound"])
+    assert [unmet.unknown for unmet in report.surprises] == [True]
     assert list_excuses(report) == []
-    assert [name for r in report.results for name, _ in r.undecided_readings] == ["D830"]
+    (warning,) = report.warnings
+    assert "may be stuck: a loop has no way out within the `explore while` bound" in warning.label
 
 
 def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
@@ -136,21 +142,14 @@ def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):
     assert "n == 2" in run(text + "quiescent q { n == 2 implies lit }").result("q").vacuity.text
 
 
-@pytest.fixture
-def without_shared_search(monkeypatch):
-    """The graph that all reviews share would decide a small spec first."""
-    monkeypatch.setattr(shared_search, "answer_reviews", lambda *_: None)
-
-
-@pytest.mark.usefixtures("without_shared_search")
-def test_the_end_of_the_budget_is_reported(run, monkeypatch):
+def test_only_an_accepted_reading_has_a_budget(run, monkeypatch):
+    monkeypatch.setattr("dsmc.checker.plan.schedule.ACCEPTED_STUCK_WORK", 0)
     assert not run(LONG, engine="python").result("back").is_qualified
-    monkeypatch.setattr(schedule, "LEAST_STUCK_WORK", 0)
-    doubt = run(LONG, engine="python").result("back").excuse_doubt
-    assert doubt == "the search for stuck states was cut short: it needs a longer search"
+    accepted = run(LONG + "model m { expect back excuses stuck }", engine="python")
+    assert accepted.result("back_never_stuck").word == "unknown"
+    assert not accepted.surprises
 
 
-@pytest.mark.usefixtures("without_shared_search")
 @pytest.mark.parametrize(("engine", "outcome"), [("python", "proved"), ("c", "complete")])
 def test_a_proof_that_work_ends_comes_first_unless_the_graph_is_cheap(run, engine, outcome):
     countdown = LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095")
@@ -167,40 +166,12 @@ def test_the_cache_gives_the_same_report(run, tmp_path, fixed):
     assert has_note(first) == has_note(second) == (fixed == "true")
 
 
-def test_a_strict_check_keeps_the_counterexample(run):
-    (excuse,) = list_excuses(run(DESIGNS["stale_epoch"], fail_on_caveats=True))
-    assert excuse.name == "stuck"
-    assert excuse.counterexample.trace.loop is not None
-
-
-def test_an_analysis_warns_instead(run):
-    report = run(DESIGNS["poison_message"])
-    (warning,) = find_warnings(report.job, report.results)
-    assert warning.code == "D830"
-    assert list_excuses(report)[0].run in warning.label
-
-
 @pytest.mark.not_in_ci("30000000")
 @pytest.mark.parametrize("ticks", [30, 30_000_000])
-def test_a_timed_retry_is_reported_in_any_unit(run, ticks):
+def test_a_timed_retry_fails_in_any_unit(run, ticks):
     text = f"""role Shop {{ timer rest: 0..{ticks}; var paid: bool; var blocked: bool
       action block_card {{ blocked := true }}
       deadline retry when rest == 0 and not paid {{ rest := {ticks}; paid := not blocked }} }}
     quiescent settled {{ Shop.paid }}"""
-    report = run(text)
-    if ticks == 30:
-        assert [excuse.name for excuse in list_excuses(report)] == ["stuck"]
-    else:
-        assert [warning.code for warning in report.warnings] == ["D830"]
-        assert report.result("settled").excuse_doubt
-
-
-def test_an_excuse_names_effects_before_branches(run):
-    text = """role A {
-      var done: bool; var lamp: bool
-      process { loop { if done { stop }; if done and lamp { stop }; lamp := not lamp } }
-    }
-    quiescent ends { A.done }
-    """
-    (excuse,) = list_excuses(run(text))
-    assert "repeats `A: lamp := not lamp`" in excuse.run
+    report = run(text, limits=Limits(states=100_000))
+    assert [unmet.property for unmet in report.surprises] == ["settled_never_stuck"]

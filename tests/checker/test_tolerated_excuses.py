@@ -1,10 +1,9 @@
-"""Under `--strict`, a `tolerates` line claims as much as a model with only the faults that it lists."""
+"""A `tolerates` line claims as much as a model with only the faults that it lists."""
 
 import pytest
 
-from dsmc import Options, load
+from dsmc import load
 from dsmc.checker.api import check
-from dsmc.checker.review.excuses import review
 from dsmc.engine.stop import raise_stop, time_limit
 
 #: A duplicate is delivered twice, which `fifo_order` excuses.
@@ -50,9 +49,9 @@ model m {
 
 @pytest.fixture
 def list_failures(spec):
-    def check_model(text, *, is_strict=True):
+    def check_model(text):
         (job,) = load(spec(text))
-        return check(job, Options(fail_on_caveats=is_strict)).surprises
+        return check(job).surprises
 
     return check_model
 
@@ -69,18 +68,15 @@ def list_failures(spec):
 def test_a_run_that_is_excused_with_the_tolerated_faults_fails(list_failures, text, line):
     (failure,) = list_failures(text % "")
     assert failure.accepted_by == line
-    assert not list_failures(text % "", is_strict=False)
     assert not list_failures(text % line)
-    assert not list_failures(text % line, is_strict=False)
 
 
-def test_the_report_shows_the_run_and_its_faults(run_dsmc, spec, tmp_path):
+def test_the_report_shows_the_run_and_its_faults(run_dsmc, spec):
     path = spec(STREAM % f"{ONE_DUPLICATE}; expect fifo_order violated")
-    result = run_dsmc("check", path, "--strict", "--out", tmp_path)
+    result = run_dsmc("check", path)
     assert result.exit_code == 1
     assert "B delivered 1 twice" in result.output
-    assert "this was found with duplicate at most 1" in result.output
-    assert (tmp_path / "m-excused" / "no_duplication.txt").is_file()
+    assert "This run was found with duplicate at most 1" in result.output
 
 
 def test_a_needless_acceptance_fails(list_failures):
@@ -88,11 +84,11 @@ def test_a_needless_acceptance_fails(list_failures):
     text = text.replace("duplicate at most 1", "lose M at most 1 when n == 2")
     (failure,) = list_failures(text)
     assert failure.found == "it excuses no run; delete the line"
-    assert not list_failures(text, is_strict=False)
 
 
 def test_a_limit_leaves_the_excuses_unknown(list_failures, monkeypatch):
-    monkeypatch.setattr(review, "add_excuses", lambda *_: raise_stop(time_limit(1)))
+    search = "dsmc.checker.readings.decide._Decider._check_guarantees"
+    monkeypatch.setattr(search, lambda *_: raise_stop(time_limit(1)))
     (failure,) = list_failures(STREAM % ONE_DUPLICATE)
     assert failure.unknown
-    assert failure.expected == "fifo_order excuses no run with duplicate at most 1"
+    assert failure.expected.startswith("no_duplication holds with ")

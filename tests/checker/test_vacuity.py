@@ -158,7 +158,7 @@ def test_nothing_at_rest(checked: Callable[..., Report]) -> None:
     )
     # It is judged by its stuck states instead, and keeps turning false.
     assert report.result("q").vacuity is None
-    assert [warning.code for warning in report.warnings] == ["D830"]
+    assert report.result("q_never_stuck").word == "violated"
 
 
 @pytest.mark.parametrize("way", WAYS)
@@ -192,8 +192,8 @@ def test_an_answer_that_was_kept_says_it_too(spec: Callable[[str], Path], tmp_pa
 def test_reports_say_it(spec: Callable[[str], Path]) -> None:
     path = str(spec(COUNTER + "model m { expect all hold }\n"))
     told = CliRunner().invoke(main, ["check", path]).output
-    assert f"implied          holds, {NEVER_3}" in told
-    assert f"\nimplied holds, {NEVER_3}" in CliRunner().invoke(main, ["test", path]).output
+    assert f"implied          unknown (holds, {NEVER_3})" in told
+    assert "add `expect implied vacuous`" in CliRunner().invoke(main, ["test", path]).output
     data = CliRunner().invoke(main, ["check", "--json", path]).output
     assert '"reasons": [\n      "`x == 3` was never true"' in data
 

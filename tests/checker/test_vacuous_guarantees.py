@@ -141,7 +141,7 @@ def write(spec, of, guarantee, code):
 
 def list_guarantees(path, options=WAYS["plain"]):
     (job,) = load(path)
-    results = check(job, options).results
+    results = [result for result in check(job, options).results if not result.reading]
     assert {result.verdict for result in results} == {Verdict.HOLDS}
     return results
 
@@ -225,7 +225,7 @@ def test_every_route_reports_the_same(run_dsmc, spec, tmp_path):
         run = run_dsmc("check", path, "--json", "--threads", "1", *flags)
         (report,) = json.loads(run.stdout)
         assert report["properties"][0]["vacuity"] == {"whole": True, "reasons": [reason]}
-    for policy, exit_code in (("report", 0), ("error", 1)):
+    for policy, exit_code in (("report", 3), ("error", 1)):
         run = run_dsmc("test", path, "--vacuity", policy)
         assert run.exit_code == exit_code
         assert "no transaction commits" in run.output
@@ -236,7 +236,7 @@ def test_a_guarantee_that_is_never_judged_at_rest_is_stuck_or_vacuous(spec):
     (reviewed,) = list_guarantees(path)
     assert [excuse.name for excuse in reviewed.excuses] == ["stuck"]
 
-    # An analysis does not look for stuck states.
+    # Without its reading, only the runs that come to rest count.
     (unreviewed,) = check_variant(derive(load(path)[0]), WAYS["plain"]).results
     assert unreviewed.vacuity.whole
     assert "no run with `h.deliver` reaches a quiescent state" in unreviewed.vacuity.reasons[0]

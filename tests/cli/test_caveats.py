@@ -27,16 +27,16 @@ role Shop {
   }
   on Never { sold := 2 }
 }
-faults { crash Shop at most 1 }
+faults { crash Shop at most 1 without torn writes }
 explore while Shop.sold != 2
 guarantee all_or_compensated(sale)
 guarantee linearizable(reg)
 invariant idle { Shop.sold == 2 implies Shop.sold < N }
-model m { expect all hold }
+model m { expect all hold; expect all_or_compensated excuses exactly_once }
 """
 #: For each kind, words of its caveat that no format escapes or wraps.
 WORDS = {
-    CaveatKind.EXCUSE: "excuses a run",
+    CaveatKind.EXCUSE: "exactly_once",
     CaveatKind.VACUITY: "but vacuously",
     CaveatKind.DEAD_CODE: "Never (spec",
     CaveatKind.BOUND: "within ",
@@ -141,6 +141,6 @@ def test_a_shared_caveat_is_one_annotation_after_the_diagnostics(run_dsmc, monke
         "test", "many_models.dsm", "s3_marker.dsm", "--github", env={"GITHUB_STEP_SUMMARY": ""}
     )
     warnings = [line for line in result.stdout.splitlines() if line.startswith("::warning")]
-    (excuse,) = [line for line in warnings if "excused-run" in line]
-    assert "losses_1, losses_2" in excuse
-    assert any("D803" in line for line in warnings[: warnings.index(excuse)])
+    (caveat,) = [line for line in warnings if "vacuous-property" in line]
+    assert "losses_1, losses_2" in caveat
+    assert any("D803" in line for line in warnings[: warnings.index(caveat)])

@@ -27,7 +27,7 @@ QUICK = ("--no-cache", "--no-reductions")
 
 @pytest.mark.parametrize(
     ("lines", "flags"),
-    [("expect all hold", ()), ("expect all hold", ("--strict",)), ("", ("--strict",))],
+    [("expect all hold", ()), ("expect all hold", ("--strict",)), ("", ())],
     ids=["all hold", "both", "strict"],
 )
 def test_another_unknown_property_fails(run_dsmc, spec, lines, flags):
@@ -36,8 +36,8 @@ def test_another_unknown_property_fails(run_dsmc, spec, lines, flags):
     assert "expected: not_far holds; found: unknown" in result.output
 
 
-@pytest.mark.parametrize("lines", ["", "expect not_far unknown; expect all hold"])
-def test_a_passing_row_names_what_stayed_unknown(run_dsmc, spec, lines):
+def test_a_passing_row_names_what_stayed_unknown(run_dsmc, spec):
+    lines = "expect not_far unknown; expect all hold"
     result = run_dsmc("test", spec(GRID.replace("LINES", lines)), *QUICK)
     assert result.exit_code == 0
     assert "still unknown: in_range, not_far" in result.output

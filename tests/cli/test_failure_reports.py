@@ -16,6 +16,7 @@ from dsmc.reports.guarantees import rename_parts
 from dsmc.reports.sarif import render_sarif
 from tests.support import golden
 from tests.support.pages import read_page
+from tests.support.specs.transactions import UNDECIDED_VOTER
 
 STREAM = """spec stream
 const EAGER = true
@@ -39,7 +40,7 @@ model ci { expect all hold }
 HALF_DONE = """spec shop
 enum Step { pay }
 history s: saga<Step>
-role Shop { on start { s.step(pay) } }
+role Shop { on start { s.begin; s.step(pay) } }
 guarantee all_or_compensated(s)
 model ci { expect all hold }
 """
@@ -68,6 +69,7 @@ enum Step { pay }
 history s: saga<Step>
 role Shop {
   var waiting: bool = true
+  on start { s[self].begin }
   timeout retry when waiting { send Charge to Bank }
   on Answer { if waiting { waiting := false; s[self].end } }
 }
@@ -169,33 +171,35 @@ def test_a_warning_does_not_say_that_a_failed_guarantee_holds(run):
     output = run(UNDELIVERED, "test --markdown s.md --sarif s.sarif")
     for text in (output, Path("s.md").read_text()):
         assert "exactly_once fails at rest; otherwise it holds, but vacuously" in text
-        assert "exactly_once holds" not in text
+        assert "exactly_once holds," not in text
     assert "exactly_once holds, but vacuously" in Path("s.sarif").read_text()
 
 
 def test_a_part_is_named_if_an_expect_line_covers_only_the_rest(run):
     output = run(HALF_DONE.replace("all hold", "all_or_compensated holds"), "test")
-    assert "all_or_compensated (at rest) is violated" in output
-    assert "no `expect all_or_compensated_at_rest` line covers it" in output
+    assert "all_or_compensated (at rest) violated" in output
+    assert "add `expect all_or_compensated_at_rest violated`" in output
 
 
-def test_an_excused_run_fails_its_guarantee_and_ends_with_the_line_that_accepts_it(run):
-    output = run(UNANSWERED, "test --strict --html page.html")
+def test_a_violated_reading_ends_with_the_line_that_accepts_it(run):
+    text = f"{UNDECIDED_VOTER}model ci {{ expect all hold }}"
+    output = run(text, "test --html page.html")
     *_, ending, summary = output.split("\n\n")
     *_, fix, acceptance = ending.splitlines()
     assert fix.startswith("help: for a design without this anomaly")
-    assert "`expect all_or_compensated_at_rest excuses stuck`" in acceptance
-    assert "all_or_compensated (under --strict): Unfinished saga" in summary
-    assert not re.search("saga_ends|stuck is violated|holds", output)
+    assert "`expect atomicity excuses no_blocking`" in acceptance
+    assert "no_blocking: " in summary
+    assert "holds" not in output
 
-    assert list_page_rows() == [("all_or_compensated", "fails under --strict", "violated")]
+    assert [(name, status) for name, _, status in list_page_rows()] == [
+        ("atomicity", "holds"),
+        ("no_blocking", "violated"),
+    ]
     page = read_page(Path("page.html"))
-    view = page["views"][page["failures"][0]["view"]]
-    assert view["advice"] == [fix, acceptance]
-    assert "--> a.dsm:" in view["excerpt"]
+    assert "--> a.dsm:" in page["views"][page["failures"][0]["view"]]["excerpt"]
 
-    (report,) = json.loads(run(UNANSWERED, "check --strict --json"))
-    assert report["surprises"][0]["counterexamples"][0]["name"] == "stuck"
+    (report,) = json.loads(run(text, "check --json"))
+    assert report["surprises"][0]["counterexamples"][0]["name"] == "no_blocking"
 
 
 def test_a_green_model_states_its_instance_and_its_search(run):

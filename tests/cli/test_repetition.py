@@ -21,7 +21,7 @@ model short { const START = 1; expect all hold }
 """
 SAGA = """enum Step { pay }
 history s: saga<Step>
-role Shop { process { s.step(pay); %s } }
+role Shop { process { s.begin; s.step(pay); %s } }
 guarantee all_or_compensated(s)
 """
 REPEATED_STEP = SAGA % "s.compensate(pay); s.step(pay); s.end"
@@ -116,22 +116,22 @@ def test_remarks_name_their_spec(run):
     text += f"model x {accepting}\nmodel y {accepting}\n"
     Path("b.dsm").write_text(f"spec bank\n{text}{MODEL}")
     output = run(f"spec shop\n{text}", "test --markdown s.md b.dsm").stdout
-    for scope in ("note: bank: x, y; shop, in all 2 models", "bank: m"):
-        assert f"\n{scope}: all_or_compensated holds, but" in output
+    assert "\nnote: bank: x, y; shop, in all 2 models: all_or_compensated holds, but" in output
+    assert "\nFAILED bank: m: exactly_once: " in output
     assert "- bank: x, y; shop, in all 2 models: " in Path("s.md").read_text()
 
 
 def test_an_excuse_that_fails_is_not_also_a_remark(run):
     text = DOUBLE_REFUND + MODEL
-    output = run(text, "test --strict").stdout
-    assert "FAILED m: all_or_compensated (under --strict): Duplicate compensation" in output
+    output = run(text, "test").stdout
+    assert "FAILED m: exactly_once: Duplicate compensation" in output
     assert "holds, but" not in output
 
 
 def test_remarks_fit_the_width(run):
-    text = COUNTER.replace("all hold", "initial 1")
+    text = COUNTER.replace("all hold", "fine holds") + "invariant fine { true }"
     output = run(text, "test", COLUMNS="60").stdout
-    assert "no `expect` line covers it" in " ".join(output.split())
+    assert "regardless of the state" in " ".join(output.split())
     assert max(map(len, output.splitlines())) <= 60
 
 

@@ -1,4 +1,4 @@
-"""`--strict` fails when a change weakens a design, and each failure names the line that accepts it."""
+"""A run fails when a change weakens a design, and each failure names the line that accepts it."""
 
 import json
 import re
@@ -11,11 +11,14 @@ import pytest
 
 import dsmc
 from dsmc.base.frozen import replace
+from dsmc.checker.results import Result
 from dsmc.checker.verdicts import build_results
+from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import states_limit
 from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
+SEARCH = "dsmc.checker.readings.decide._Decider._search_together"
 COUNTER = """
 var x: 0..3
 action up when x < 3 { x += 1 }
@@ -103,10 +106,12 @@ def list_advice(output):
         ("double_release", "expect all_or_compensated excuses exactly_once"),
     ],
 )
-def test_a_weakness_fails_only_a_strict_run_until_its_line_is_added(run, command, name, line):
-    assert run(f"{command} {name}.dsm").exit_code == 0
+def test_a_weakness_fails_until_its_line_is_added(run, command, name, line):
+    plain_code = {"unused": 0, "vacuous": 3}.get(line.split()[-1], 1)
+    assert run(f"{command} {name}.dsm").exit_code == plain_code
     strict = run(f"{command} {name}.dsm --strict")
-    assert strict.exit_code == 1
+    has_dead_code = any(advice.endswith("unused") for advice in list_advice(strict.output))
+    assert strict.exit_code == (1 if has_dead_code else plain_code)
     assert line in list_advice(strict.output)
 
     add_to_last_model(f"{name}.dsm", list_advice(strict.output))
@@ -121,16 +126,15 @@ def test_a_spec_without_models_is_advised_one_model(run):
     assert run("check spec.dsm --strict").exit_code == 0
 
 
-def test_an_excused_run_is_shown_and_drawn_even_after_a_lenient_run(run):
-    run("test free_refund.dsm")
-    result = run("test free_refund.dsm --strict --out out --markdown summary.md")
-    assert "all_or_compensated (under --strict) violated in 2 steps" in result.output
+def test_a_violated_reading_is_shown_and_drawn(run):
+    result = run("test free_refund.dsm --out out --markdown summary.md")
+    assert "exactly_once violated in 2 steps" in result.output
     assert "sequenceDiagram" in Path("summary.md").read_text()
-    picture = Path("out/usual-excused/exactly_once.svg")
+    picture = Path("out/usual/exactly_once.svg")
     assert picture.exists()
 
     add_to_last_model("free_refund.dsm", list_advice(result.output))
-    assert "::warning" not in run("test free_refund.dsm --strict --out out --github").output
+    assert "::warning" not in run("test free_refund.dsm --out out --github").output
     assert not picture.exists()
 
 
@@ -165,23 +169,20 @@ def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     """)
     result = run("test spec.dsm --strict")
     assert result.exit_code == code
-    assert ("excuses a run" in run("test spec.dsm").output) == bool(code)
+    assert ("exactly_once violated" in run("test spec.dsm").output) == bool(code)
     add_to_last_model("spec.dsm", list_advice(result.output))
     assert run("test spec.dsm --strict").exit_code == 0
 
 
-def test_a_strict_reading_has_no_budget(run, monkeypatch):
-    def refuse_budget(_):
-        raise AssertionError
+def leave_readings_unknown(monkeypatch, reason):
+    def give_up(_, readings):
+        return [Result(stated.placeholder, Verdict.UNKNOWN, note=reason) for stated in readings]
 
-    monkeypatch.setattr("dsmc.checker.review.excuses.search.Deadline", refuse_budget)
-    assert run("test free_refund.dsm --strict").exit_code == 1
+    monkeypatch.setattr(SEARCH, give_up)
 
 
 def test_a_line_accepts_a_reading_that_no_limit_can_decide(run, monkeypatch):
-    from dsmc.checker.review.excuses.search import Answer, ReadingSearch
-
-    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt="it is not supported"))
+    leave_readings_unknown(monkeypatch, "it is not supported")
     result = run("test free_refund.dsm --strict")
     assert result.exit_code == 3
     assert "raise the limit" not in result.output
@@ -193,25 +194,22 @@ def test_no_higher_limit_is_advised_after_an_interrupt(run, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("dsmc.checker.review.excuses.search.ReadingSearch._search", interrupt)
+    monkeypatch.setattr(SEARCH, interrupt)
     output = run("check free_refund.dsm --strict").output
     assert "raise the limit" not in output
     assert "check it again and let the search finish" in output
 
 
 def test_an_undecided_reading_is_unknown(run, monkeypatch):
-    from dsmc.checker.review.excuses.search import Answer, ReadingSearch
-
-    monkeypatch.setattr(ReadingSearch, "_search", lambda *_: Answer(doubt=states_limit(5)))
-    assert run("test free_refund.dsm").exit_code == 0
-    result = run("test free_refund.dsm --strict")
+    leave_readings_unknown(monkeypatch, states_limit(5))
+    result = run("test free_refund.dsm")
     assert result.exit_code == 3
     assert list_advice(result.output) == []
     assert "help: to decide this, raise the limit" in result.output
 
 
-def test_a_lenient_reading_may_work_as_much_as_the_check(run):
-    assert "excuses a run" in run("check commit_forgets_prepare.dsm --threads 1").output
+def test_a_reading_has_no_budget(run):
+    assert "if that is acceptable" in run("check commit_forgets_prepare.dsm --threads 1").output
 
 
 @pytest.mark.parametrize(
@@ -220,8 +218,9 @@ def test_a_lenient_reading_may_work_as_much_as_the_check(run):
 )
 def test_an_uncovered_violation_fails_a_model_that_expects_none(run, lines, code):
     write(f"{COUNTER}model m {{ {lines} }}")
-    assert "tiny is violated, and no `expect`" in run("test spec.dsm").output
-    assert run("test spec.dsm --strict").exit_code == code
+    result = run("test spec.dsm")
+    assert result.exit_code == code
+    assert ("tiny is violated, and no `expect`" in result.output) == (code == 0)
 
 
 def test_a_part_of_a_guarantee_must_hold_beside_an_expected_violation(run):
@@ -281,7 +280,7 @@ def test_all_kinds_of_code_are_dead_unless_one_model_runs_them(run):
     assert run("test spec.dsm --strict").exit_code == 0
 
 
-@pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 1)])
+@pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 3)])
 def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, monkeypatch):
     def leave_open(*arguments):
         results = build_results(*arguments)
@@ -297,7 +296,7 @@ def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, m
     add_to_last_model("vacuous_2.dsm", [f"const STOCK = {stock}", f"expect Order.{unused} unused"])
     result = run("test vacuous_2.dsm --strict")
     assert result.exit_code == code
-    assert "unknown" not in result.output
+    assert "that is unknown" not in result.output
 
 
 @pytest.mark.parametrize(
@@ -415,6 +414,17 @@ def test_a_neighbour_without_a_model_of_the_spec_changes_nothing(run, text):
     assert run("test dead_handler.dsm --strict").exit_code == 1
 
 
+@pytest.mark.parametrize(
+    ("command", "code"), [("check", 3), ("prove", 3), ("check -p calm", 3), ("check -m a", 0)]
+)
+def test_a_property_that_is_vacuous_in_every_model_is_unknown(run, command, code):
+    text = "var x: 0..2\naction up when x < 1 { x += 1 }\ninvariant calm { x == 2 implies x < 1 }\n"
+    write(text + ("model a {}\nmodel b {}" if "-m" in command else ""), "calm.dsm")
+    assert run(f"{command} calm.dsm").exit_code == code
+    unmet = dsmc.check(dsmc.load("calm.dsm")[0]).unmet_expectations
+    assert [failure.unknown for failure in unmet] == ([True] if code else [])
+
+
 def test_python_does_not_judge_some_models_of_a_file():
     (report,) = dsmc.check_strictly(dsmc.load("dead_handler.dsm")[:1])
     assert not report.unmet_expectations
@@ -467,7 +477,7 @@ def test_other_processes_agree(arguments, code, text):
 
 
 def test_the_starter_passes(run):
-    assert "--strict" in run("new locks").output
+    assert "dsmc check locks.dsm" in run("new locks").output
     assert run("test locks.dsm --strict").exit_code == 0
 
 
@@ -499,4 +509,4 @@ def test_only_harmless_changes_to_a_checkout_design_pass(run, name):
     """The changes are model-labelled."""
     subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)
     result = run("test checkout/models --strict")
-    assert result.exit_code == (0 if name.startswith("harmless") else 1)
+    assert result.exit_code in ((0,) if name.startswith("harmless") else (1, 3))

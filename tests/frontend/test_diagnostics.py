@@ -28,6 +28,7 @@ NO_EXAMPLE = {
     "D410",
     *(f"D61{n}" for n in range(7)),
     "D818",
+    "D830",
     "D847",
     "D849",
     *(f"D82{n}" for n in range(7)),

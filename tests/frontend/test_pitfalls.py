@@ -76,7 +76,6 @@ def test_a_receive_in_a_loop_starts_empty(checked):
         ("D806", "", "", "holds", "violated"),
         ("D806", "crash A }", "partition }\nnetwork synchronous", "holds", "violated"),
         ("D806", "crash A }", "byzantine A }\nnetwork synchronous", "holds", "violated"),
-        ("D807", "", "", "holds", "violated"),
         ("D808", "", "", "violated", "holds"),
         (
             "D808",
@@ -110,8 +109,6 @@ def test_the_suggested_form_changes_the_verdict(spec, engine, code, old, new, mi
         ("D806", "crash A", "crash A at most 0"),
         ("D806", "crash A", "crash A between steps"),
         ("D806", "quiescent", "invariant"),
-        ("D807", "restart P", "crash P"),
-        ("D807", "ac5", "ac1"),
         ("D883", "skip", "send M to A"),
         ("D883", "skip", "if false { b.deliver(true) }"),
         ("D883", "b.send(true)", "b.send(true, to: A.1)"),

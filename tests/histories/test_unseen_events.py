@@ -391,7 +391,7 @@ def test_an_access_of_a_transaction_that_no_other_has_read_is_not_judged(check):
 
 
 @pytest.mark.parametrize("way", WAYS)
-@pytest.mark.parametrize(("syncs", "excuses"), [(False, ["D807"]), (True, [])])
+@pytest.mark.parametrize(("syncs", "excuses"), [(False, ["convergent_recovered"]), (True, [])])
 def test_a_search_decides_whether_a_restarted_replica_is_excused(check, syncs, excuses, way):
     result = check(write_restored_replica(syncs=syncs), way).result("convergent")
     assert result.word == "holds"
@@ -413,11 +413,6 @@ def test_replicas_that_are_all_silent_after_an_update_do_not_converge(check, way
         guarantee convergent(c, recovered)
     """
     assert check(text, way).result("convergent_recovered").word == "violated"
-
-
-def test_a_model_may_accept_an_excuse_that_the_search_refutes(run_dsmc, spec):
-    text = write_restored_replica(syncs=True) + "model main { expect convergent excuses D807 }"
-    assert run_dsmc("check", spec(text), "--strict").exit_code == 0
 
 
 # ---------------------------------------------------------------- nested options

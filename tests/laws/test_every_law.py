@@ -57,7 +57,6 @@ BORROWED = {
     "nonblocking": "marked-ghosts",
     "respelled-warnings": "marked-ghosts",
     "reused-numbers": "expanded-calls",
-    "shared-search": "real-width",
     "specialised": "marked-ghosts",
     "zones": "delay-step",
 }

@@ -10,7 +10,7 @@ from tests.support.laws.subject import Spec, open_subject
 
 
 @pytest.mark.not_in_ci("D865", "D871", "D884")
-@pytest.mark.parametrize("code", ["D807", "D819", "D827", "D865", "D871", "D883", "D884"])
+@pytest.mark.parametrize("code", ["D819", "D827", "D865", "D871", "D883", "D884"])
 def test_each_rewrite_keeps_the_warning(code):
     with open_subject(Spec(code, CODES[code].wrong)) as subject:
         assert code in list_codes(subject, subject.text)

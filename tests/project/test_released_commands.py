@@ -20,6 +20,12 @@ NEWEST = "release_641832e44"
 #: The names of the commands that read stored data from outside the folder `stored/`.
 STORED_DATA = re.compile("checkpoint|history|itf|log_|regression|scenario|stored")
 
+
+def _accept(file, *lines):
+    added = "".join(f"; expect {line}" for line in lines)
+    return f"sed -i.old 's/expect all hold/&{added}/' {file}"
+
+
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
     # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
@@ -31,6 +37,17 @@ PREPARATIONS = {
     ("release_494818c6", "warnings_and_codes"): "echo 'invariant fails { false }' >> marker.dsm",
     ("release_33818787", "outage_together"): (
         "! dsmc check power.dsm -m one_role --faults 'outage Primary, Backup at most 1'"
+    ),
+    # These passed beside a vacuous property or a violated reading, which a model must now accept.
+    ("release_d6a2fc16", "vacuous_guarantee"): _accept("idle.dsm", "linearizable vacuous"),
+    ("release_d6a2fc16", "vacuity_error"): _accept("idle.dsm", "linearizable vacuous"),
+    ("release_494818c6", "excuses"): _accept("undecided.dsm", "atomicity excuses no_blocking"),
+    ("release_33818787", "caveats"): _accept(
+        "loose.dsm", "all_or_compensated excuses exactly_once", "calm vacuous"
+    ),
+    # This client asserts twice that only a strict check fails on them.
+    ("release_33818787", "client"): (
+        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py"
     ),
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
@@ -62,8 +79,9 @@ UPGRADES = {
         "sed -i.old 's/orders.begin/s[self].begin; &/; s/end(true/&, {charge}/' charge.dsm",
     ],
 }
-#: The cases that assert only that a doubt lets a check pass.
+#: The cases that assert only that a doubt or a violated reading lets a check pass.
 RETIRED = {
+    ("release_494818c6", "excuses_in_ci"),
     ("release_2e621c92", "rollback_warning"),
     ("release_d6a2fc16", "unmarked_ghost"),
     ("release_2e621c92", "spec_without_model"),

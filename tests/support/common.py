@@ -129,8 +129,8 @@ def unless_too_large() -> Iterator[None]:
 
 
 def words(report: Report) -> dict[str, str]:
-    """The verdicts by property, in words."""
-    return {result.name: result.word for result in report.results}
+    """The verdicts on the declared properties, in words."""
+    return {result.name: result.word for result in report.results if not result.reading}
 
 
 def size(report: Report) -> tuple[int, int]:

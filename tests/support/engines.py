@@ -1,9 +1,10 @@
 """Runs one spec through a whole check in each engine, for tests that compare them."""
 
 from dsmc.analyses.simulation import Simulation, simulate
-from dsmc.checker.api import Options, check
+from dsmc.checker.api import Options
 from dsmc.engine.simulate import Plan
 from dsmc.reduce.plan import Reductions
+from tests.support.declared import check
 
 _OPTIONS = {
     "python": {"engine": "python"},

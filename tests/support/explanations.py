@@ -3,11 +3,12 @@
 from functools import cache
 
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, check
+from dsmc.checker.api import Options
 from dsmc.engine.outcome import Limits
 from dsmc.traces.record import findings
 from dsmc.traces.record.data import Diagnosis, Step, TraceData, Witness
 from dsmc.traces.story.build import build_story
+from tests.support.declared import check
 from tests.support.generator import load_text
 from tests.support.laws.causes import confirm_causes, confirm_report
 from tests.support.meaning.sample import open_text

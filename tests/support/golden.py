@@ -225,7 +225,7 @@ def counterexamples(report: Report, model: str) -> dict[Path, str]:
     """Render the files of a model (`SPEC/MODEL`)."""
     found: dict[Path, str] = {}
     for result in report.results:
-        if result.shown is not None and result.verdict is Verdict.VIOLATED:
+        if result.shown is not None and result.verdict is Verdict.VIOLATED and not result.reading:
             entry = f"{model}/{result.name}"
             folder, formats = (FOLDER, FORMATS) if entry in GALLERY else (SNAPSHOTS, ("txt",))
             found |= {folder / f"{entry}.{f}": RENDERERS[f](result.shown) for f in formats}

@@ -4,11 +4,12 @@ from pathlib import Path
 
 from dsmc import load
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.checker.api import check, compile_job, warnings
+from dsmc.checker.api import compile_job, warnings
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.pitfalls import list_suspects
 from dsmc.frontend.project import Overrides, jobs_in
 from dsmc.frontend.typecheck.program import check_spec
+from tests.support.declared import check
 
 
 def load_files(tmp_path, text, overrides=Overrides(), **files):  # noqa: B008

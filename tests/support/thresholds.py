@@ -21,7 +21,7 @@ SOON = Reductions(after=8, patience=16, sorting=1e-9, saturating=8)
 _THRESHOLDS = {
     "PYTHON_STATES": (
         4,
-        "checker.plan.attempts checker.plan.symbolic checker.review.shared_search"
+        "checker.plan.attempts checker.plan.symbolic"
         " checker.strategies.queries checker.strategies.stuck.graphs checker.strategies.stuck.search",
     ),
     "_SAMPLED_STATES": (4, "checker.strategies.stuck.graphs"),

@@ -1,4 +1,4 @@
-"""Faults that let a strict run pass although the design is weakened."""
+"""Faults that let a run pass although the design is weakened."""
 
 from __future__ import annotations
 
@@ -10,22 +10,18 @@ _CACHED = "cli/test_cached_suite.py::test_"
 FAULTS = {
     "strict: one accepted excuse accepts all": Fault(
         f"{_STRICT}an_accepted_excuse_hides_no_other",
-        Edit(
-            "checker.comparison.strict.model", "if excuse.name not in accepted:", "if not accepted:"
-        ),
+        Edit("checker.expectations", "line.excuse == stated.word and ", ""),
     ),
     "strict: giving up progress accepts the excuses of safety": Fault(
         f"{_STRICT}an_expected_violation_at_rest_hides_no_excuse",
-        Edit(
-            "checker.review.excuses.review",
-            "elif self._relies_only_on_safety(parts):",
-            "elif False:",
-        ),
+        Edit("frontend.readings", "parts if has_progress else parts[:1]", "parts"),
     ),
     "strict: an undecided reading passes": Fault(
         f"{_STRICT}an_undecided_reading_is_unknown",
         Edit(
-            "checker.comparison.strict.model", "doubt in result.undecided_readings:", "doubt in ():"
+            "checker.readings.decide",
+            "if not self._holding.issuperset(stated.requires):",
+            "if result.verdict is Verdict.UNKNOWN:",
         ),
     ),
     "strict: a guarantee does not cover its parts": Fault(

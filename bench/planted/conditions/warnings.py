@@ -16,7 +16,6 @@ _ISOLATION = "frontend.pitfalls.isolation"
 _CHECKS = {
     "D804": ("quorums", "check_competition"),
     "D805": ("quorums", "check_subsets"),
-    "D807": ("faults", "check_restarts"),
     "D885": ("votes", "check_votes"),
     "D886": ("surviving_events", "check_surviving_events"),
     "D887": ("late_sends", "check_sends"),

@@ -11,7 +11,7 @@ from functools import partial
 from dsmc.analyses.cap.remainder import find_remainder
 from dsmc.analyses.cap.table import Table
 from dsmc.analyses.cap.waiting import classify_waiting_clients
-from dsmc.checker.api import Options, check_variant, program_of
+from dsmc.checker.api import Options, check_with_readings, program_of
 from dsmc.checker.comparison.cap.classes import Class, Row
 from dsmc.checker.comparison.cap.search import ClassSearch
 from dsmc.engine.outcome import Verdict
@@ -27,7 +27,7 @@ def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:
 
     Raises `Mistakes`, and `KeyboardInterrupt` if no check with a partition has begun.
     """
-    search = ClassSearch(job, options, partial(check_variant, watch=watch))
+    search = ClassSearch(job, options, partial(check_with_readings, watch=watch))
     classification = search.classify()
     reports = tuple(search.reports.values())
     waiting = classify_waiting_clients(search, classification)

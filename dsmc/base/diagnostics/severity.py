@@ -29,7 +29,7 @@ _CODES = {
         "D801 D802 D803 D812 D836 D844"  # lints
         " D808 D810 D814 D815 D824 D826 D859 D862"  # advice on a violation
         " D820 D821 D822 D823 D825 D847"  # failures of dsmc from which it has recovered
-        " D807 D830 D841"
+        " D830 D841"  # the reasons for an unknown reading, and for a vacuous check
     ),
 }
 SEVERITIES = {code: severity for severity, codes in _CODES.items() for code in codes.split()}

@@ -19,6 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import disj
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
+from dsmc.ir.system import Property, Quiescent
 
 
 class Condition(Frozen):
@@ -235,3 +236,9 @@ def _never_empty(binder: x.Binder) -> bool:
             return bool(value)
         case _:
             return False
+
+
+def has_premise(prop: Property) -> bool:
+    """Return whether the condition of a `quiescent` property has an antecedent, as in `a implies b`."""
+    assert isinstance(prop, Quiescent)
+    return any(claim.antecedents for claim in claims(prop.shown or prop.expr))

@@ -31,7 +31,7 @@ def add_basis(check: CheckContext, report: Report) -> Report:
     options = check.find_options_left()
     with hurry():
         notes = (*list_unseen_rows(report.system), *report.notes)
-    if not (options.explores_states or options.fail_on_caveats):
+    if not options.explores_states:
         notes += (SKIPPED_REVIEWS,)
 
     configuration = None

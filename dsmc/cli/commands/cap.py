@@ -60,6 +60,7 @@ def _code(table: Table) -> int:
         return LIMIT if unmet.unknown else SURPRISE
     findings = [one for row in table.rows for one in (row.baseline, row.partitioned, row.alone)]
     results = [finding.result for finding in findings if finding]
+    results += [during for _, during in table.failed_readings]
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in results)
     if table.cap_class is None:
         may_be_vacuous = any(result.vacuity_doubt for result in results)

@@ -34,4 +34,4 @@ def new(name: str) -> None:
         click.echo(f"error[D706]: `{path}` already exists", err=True)
         sys.exit(MISTAKE)
     write_file(path, text)
-    click.echo(f"Wrote {path}. Try: dsmc check {path} --strict")
+    click.echo(f"Wrote {path}. Try: dsmc check {path}")

@@ -92,7 +92,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
 @reductions
 @click.option(
     "--vacuity", type=click.Choice(["report", "error"]), default="report",
-    help="With error, each model must exercise every property and all code. Most suites want --strict.",
+    help="With error, each model must exercise every property and all code.",
 )  # fmt: skip
 def test(
     paths: tuple[Path, ...],

@@ -116,7 +116,7 @@ def tolerate(
 
 
 def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) -> Tolerance:
-    from dsmc.checker.api import check_variant
+    from dsmc.checker.api import check_with_readings
     from dsmc.checker.comparison.tolerance.lattice import add_default_faults
     from dsmc.checker.comparison.tolerance.pins import compare_pins
     from dsmc.checker.comparison.tolerance.search import find_tolerance
@@ -129,7 +129,7 @@ def _analyse(options: Options, is_overridden: bool, job: Job, watch: Watcher) ->
         job = add_default_faults(job)
         seconds = options.limits.seconds or _DEFAULT_SECONDS
         options = replace(options, limits=replace(options.limits, seconds=seconds))
-    tolerance = find_tolerance(job, options, check_variant, watch)
+    tolerance = find_tolerance(job, options, check_with_readings, watch)
     return tolerance if is_overridden or is_default else compare_pins(tolerance, options.properties)
 
 

@@ -10,7 +10,6 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.comparison.strict.suite import SuiteFindings
-from dsmc.checker.expectations import list_accepted_excuses
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.cli.suite.failure_texts import add_comparison
@@ -28,8 +27,7 @@ def list_caveat_findings(report: Report) -> list[Finding]:
     job = report.job
     accepted: set[Caveat] = set()
     for result in report.results:
-        names = list_accepted_excuses(job, result.name)
-        accepted.update(result.describe_excuse(e) for e in result.excuses if e.name in names)
+        accepted.update(map(result.describe_excuse, result.excuses))
         if AcceptVacuity(result.name) in job.acceptances:
             accepted.update(c for c in result.caveats if c.kind is CaveatKind.VACUITY)
 
@@ -49,7 +47,7 @@ def _reword_caveats(report: Report) -> dict[str, str]:
     reworded: dict[str, str] = {}
     others = []
     for result in report.results:
-        if failed := find_failed_part(result, report.system, report.results, report.surprises):
+        if failed := find_failed_part(result, report.system, report.results):
             opening = f"{result.name} {failed.text}; otherwise it holds"
             for caveat in result.caveats:
                 reworded[caveat] = caveat.replace(f"{result.name} holds", opening, 1)
@@ -75,20 +73,19 @@ def _merge_assumptions(results: Iterable[Result]) -> dict[str, str]:
 
 
 def _find_failing_excuses(report: Report) -> Iterator[Caveat]:
-    """Yield the excuses that a failure of a strict check quotes in full."""
+    """Yield the caveats that only repeat the failure of a reading."""
+    failing = {unmet.property for unmet in report.surprises}
+    readings = [r.reading for r in report.readings if r.reading and r.name in failing]
+    failed = {(stated.subject, stated.word) for stated in readings}
     for result in report.results:
-        failures = [unmet for unmet in report.surprises if unmet.property == result.name]
-        for excuse in result.excuses:
-            if any(excuse.describe() in unmet.found for unmet in failures):
-                yield result.describe_excuse(excuse)
+        excuses = (excuse for excuse in result.excuses if (result.name, excuse.name) in failed)
+        yield from map(result.describe_excuse, excuses)
 
 
 def _describe_caveats(
     job: Job, caveats: Iterable[Caveat], accepted: Container[Caveat] = ()
 ) -> Iterator[Finding]:
     for caveat in caveats:
-        if caveat.warning:
-            continue  # the diagnostic is its finding
         span = caveat.span
         if span == NOWHERE or is_prelude(span.source):
             span = Span(job.files[-1].source, 0, 0)

@@ -20,7 +20,6 @@ from dsmc.cli.detail import get_detail, get_text_options
 from dsmc.cli.pictures import (
     Pictures,
     update_class_traces,
-    update_excused_traces,
     update_smaller_traces,
 )
 from dsmc.cli.process.facts import keep
@@ -69,7 +68,7 @@ class Console:
             self._file_lines[case.name] = self._write_traces(case)
             if sys.stderr.isatty():  # its report comes at the end, or after Ctrl-C
                 click.echo(status, err=True)
-        for settled in (case.settled, case.settled_class, case.settled_excuses):
+        for settled in (case.settled, case.settled_class):
             if settled and (removed := self._pictures.remove_stale(settled)):
                 click.echo(f"removed stale traces: {removed}", err=self._as_json)
 
@@ -87,7 +86,6 @@ class Console:
                 files.append(f"traces: {written}")
             files += update_smaller_traces(self._pictures, case.report)
             files += update_class_traces(self._pictures, case.report)
-            files += update_excused_traces(self._pictures, case.report)
         return files
 
     def show_failures(self, cases: Sequence[Case]) -> None:

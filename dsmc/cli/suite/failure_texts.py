@@ -21,7 +21,7 @@ from dsmc.reports.cases import Finding
 from dsmc.reports.commands.check import find_evidence, is_told_by_run
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import brief
-from dsmc.reports.guarantees import is_excused_run, map_parts, rename_parts
+from dsmc.reports.guarantees import map_parts, rename_parts
 from dsmc.reports.violations import (
     Violation,
     describe_violation,
@@ -54,7 +54,7 @@ class FailureTexts:
         comparison, _, reason = rename_parts(unmet.describe(), self._parts).partition(", because ")
         causes = (f"cause: {reason}",) if reason else ()
         finding = replace(finding, summary=comparison, advice=causes)
-        if unmet.counterexamples and not is_excused_run(unmet):
+        if unmet.counterexamples:
             violations = [other for other in violations if not self._is_printed(other)]
         if not violations:
             if self._has_verdicts:
@@ -69,7 +69,7 @@ class FailureTexts:
         else:
             heading += f" ({comparison})"
         advice = [*causes, *first.advice]
-        if unmet.accepted_by and not is_excused_run(unmet):  # such a run has this line already
+        if unmet.accepted_by:
             advice.append(f"help: {unmet.describe_acceptance()}")
         first = replace(first, advice=tuple(advice))
         return self._add_runs(replace(finding, violated=first.name), heading, [first, *others])

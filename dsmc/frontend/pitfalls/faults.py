@@ -3,9 +3,6 @@
 Example: `start { broadcast M to B }` is part of the initial state, so with `crash A` every node of B still
 gets the message. This matters only if a fault could separate two effects of `start`, and a property could
 notice (`_could_split`). The suspect carries the program with `on start`, so that a search can confirm it.
-
-A restart is another such fault: a guarantee about correct nodes says nothing of a node that has crashed
-once, even if it runs again.
 """
 
 from __future__ import annotations
@@ -16,12 +13,10 @@ from itertools import takewhile
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_history, has_quiescent_part
 from dsmc.frontend.lower.network.wire import can_be
 from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.suspect import Suspect
-from dsmc.frontend.pitfalls.traffic import find_events, list_routine_bodies
 from dsmc.frontend.pitfalls.values import list_values, may_hold
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -30,7 +25,6 @@ from dsmc.ir.access import variables_in
 from dsmc.ir.build import conj
 from dsmc.ir.faults import BYZANTINE, CASCADE, SEPARATING, SLOW, STOPPING, THROWING
 from dsmc.ir.flow import Flow
-from dsmc.ir.history import RECOVERED, History
 from dsmc.ir.names import ON_START
 from dsmc.ir.protocol import Fault, NetworkKind, Program, RoleAction, RoleCode
 from dsmc.ir.system import Fairness, Storage
@@ -178,47 +172,3 @@ def _count_receivers(send: s.Send | s.Broadcast) -> int:
         return 1
     sets = [value for value in list_values(send.to) or () if isinstance(value, frozenset)]
     return max(map(len, sets), default=2)
-
-
-def check_restarts(program: Program) -> Iterator[Diagnostic]:
-    """Warn of each guarantee that covers only nodes which never crashed, if a node can restart."""
-    restarting = list_restarting(program)
-    covered = {(p.guarantee, p.history) for p in program.promises if RECOVERED in p.words}
-    for promise in program.promises:
-        is_covered = (promise.guarantee, promise.history) in covered
-        if is_covered or not has_quiescent_part(program, promise):
-            continue
-        history = find_history(program, promise)
-        roles = [
-            c.role.name for c in program.codes if c.role in restarting and _is_excused(c, history)
-        ]
-        if roles:
-            fix = f"{promise.guarantee}({', '.join((history.name, *promise.words, RECOVERED))})"
-            if history.object == "replicas":
-                fix = f"on restart {{ {history.name}.show(…) }}"
-            yield Diagnostic(
-                "D807",
-                f"`{promise.property}` excuses a `{roles[0]}` that has restarted",
-                promise.span,
-                "covers only nodes that never crashed",
-                f"to cover restarted nodes too, write `{fix}`",
-            )
-
-
-def _is_excused(code: RoleCode, history: History) -> bool:
-    """Return whether a role takes part in a history, but is no longer judged after a restart.
-
-    A replica is judged again if its hook shows a value. Whether it always does is left to the search for
-    the stricter reading `convergent(c, recovered)`.
-    """
-    ordinary_code = (*code.start, *list_routine_bodies(code))
-    if history.object == "replicas":
-        on_restart = [hook.body for hook in code.on_restart]
-        if find_events(on_restart, history.name, "show"):
-            return False
-        return bool(find_events(ordinary_code, history.name, "show"))
-    if history.of == code.role:
-        return True
-    return history.object == "broadcast" and bool(
-        find_events(ordinary_code, history.name, "deliver")
-    )

@@ -1036,12 +1036,15 @@ class NoDeadlock(Node):
 class NoAnomaly(Node):
     name: str
     arguments: tuple[Expr | NamedArgument, ...]
+    excuses: tuple[Ident, ...] = ()
 
 
 class Guarantee(Node):
     name: str
     arguments: tuple[Expr | NamedArgument, ...]
     is_never_stuck: bool = False
+    #: The stricter readings that are not to be checked.
+    excuses: tuple[Ident, ...] = ()
 
 
 class Explore(Node):

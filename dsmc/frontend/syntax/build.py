@@ -271,10 +271,14 @@ _MAKERS: dict[str, Maker] = {
     "witness": ast.Witness,
     "witness_action": ast.WitnessAction,
     "no_deadlock": ast.NoDeadlock,
-    "no_anomaly": lambda name, arguments: ast.NoAnomaly(name, arguments or ()),
-    "guarantee": lambda name, arguments, *modifier: ast.Guarantee(
-        name, arguments or (), is_never_stuck=bool(modifier)
+    "no_anomaly": lambda name, arguments, excuses: ast.NoAnomaly(
+        name, arguments or (), excuses or ()
     ),
+    "guarantee": lambda name, arguments, never_stuck, excuses: ast.Guarantee(
+        name, arguments or (), bool(never_stuck), excuses or ()
+    ),
+    "never_stuck": lambda *_: True,
+    "excuses": _many,
     "explore": ast.Explore,
     "refines": lambda name, path, *items: ast.Refines(name, path, _many(*items)),
     "mapped": ast.Mapped,

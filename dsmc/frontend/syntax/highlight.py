@@ -5,7 +5,7 @@ from __future__ import annotations
 from pygments.lexer import RegexLexer, words
 from pygments.token import Comment, Keyword, Name, Number, Operator, Punctuation, String, Text
 
-from dsmc.frontend.syntax.layout import ALLOW, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
+from dsmc.frontend.syntax.layout import ALLOW, EXCUSES, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
 from dsmc.frontend.syntax.literals import NUMBER
 from dsmc.frontend.syntax.parser import keywords
 
@@ -32,6 +32,7 @@ class DsmLexer(RegexLexer):
             (SERVERS, Keyword),
             (ALLOW, Keyword),
             (NEVER_STUCK, Keyword),
+            (EXCUSES, Keyword),
             (words(_CONSTANTS, suffix=r"\b"), Keyword.Constant),
             (words(_TYPES, suffix=r"\b"), Keyword.Type),
             (r"(?<=[^.]\.)[a-z_]\w*|[a-z_]\w*(?= *(:|[+-]=))", Name),

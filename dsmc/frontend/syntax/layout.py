@@ -65,6 +65,8 @@ SERVERS = r"^servers(?= +[A-Za-z_])"
 ALLOW = r"\ballow(?=[ \t]+D[0-9]+\b)"
 #: For highlighting: each of these words alone is a name.
 NEVER_STUCK = r"\bnever +stuck\b"
+#: For highlighting: `excuses` before the name of a reading.
+EXCUSES = r"\bexcuses(?= +(?!(?:and|in|of|or|then|else|when|where)\b)[a-z])"
 #: Keywords only at the beginning of a declaration, a role member or a line of a model.
 _DECLARING = frozenset(("DEADLINE", "DETECTOR", "TIMER"))
 #: Keywords only at the beginning of a declaration or a statement, with a name after them on the same line.
@@ -143,6 +145,8 @@ class Layout:
                     token = Token.new_borrow_pos("NEVER", token.value, token)
                 elif self._previous == "NEVER":
                     token = Token.new_borrow_pos("STUCK", token.value, token)
+                elif token.value == "excuses" and self._follows_guarantee():
+                    token = Token.new_borrow_pos("_EXCUSES", token.value, token)
                 yield self._placed(token)
 
     def _is_name(self, kind: str, following: str) -> bool:
@@ -202,6 +206,12 @@ class Layout:
         ends_guarantee = self._head == "GUARANTEE" and self._previous == "RPAR"
         is_declaration = self._open[-1:] in ([], ["members"])
         return (begins or ends_guarantee) and is_declaration and following.value == "stuck"
+
+    def _follows_guarantee(self) -> bool:
+        """Has a guarantee just ended, with its arguments or with `never stuck`?"""
+        is_declaration = self._open[-1:] in ([], ["members"])
+        has_ended = self._previous in ("RPAR", "STUCK")
+        return is_declaration and has_ended and self._head in ("GUARANTEE", "NO")
 
     def _is_in_receive(self) -> bool:
         """Do the innermost braces hold the arms of a `receive`?"""

@@ -25,6 +25,7 @@ _SHOWN = {
     END: "the end of the file", "BROKEN": "", "_ELSE_VALUE": "`else`", "_ON_COMMIT": "",
     "_SLEEP": "", "_PUNCTUAL": "`punctual`", "_AFTER": "`after`",
     "NEVER": "`never stuck`", "STUCK": "`stuck`", "_SERVERS": "`servers`",
+    "_EXCUSES": "`excuses`",
 }  # fmt: skip
 
 

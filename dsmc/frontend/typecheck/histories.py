@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.guarantees import list_events
+from dsmc.frontend.guarantees import find_subject, list_events
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     constants,
@@ -19,13 +19,19 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.objects import OBJECTS, Object, anomalies, guarantees, kept_keys
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
-from dsmc.histories.declarations import DECLARATIONS, expand_guarantee, judges_recoveries
+from dsmc.histories.declarations import (
+    DECLARATIONS,
+    expand_guarantee,
+    judges_recoveries,
+    list_reading_names,
+)
 from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.ir import types as t
 from dsmc.ir.history import (
     ANY_ORDER,
     PER_KEY,
     RECOVERED,
+    STUCK,
     History,
     ProgressForm,
     Promise,
@@ -205,6 +211,29 @@ def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]
                 made = replace(made, progress=ProgressForm.NEVER_STUCK)
             found[made.property] = made
     return tuple(found.values())
+
+
+def check_excuses(
+    scope: Scope, items: list[Node], stated: tuple[Promise, ...]
+) -> frozenset[tuple[str, str]]:
+    """Return each guarantee's name with each word after its `excuses`, which must name a reading of it."""
+    excused: set[tuple[str, str]] = set()
+    for node in items:
+        if not isinstance(node, ast.Guarantee | ast.NoAnomaly):
+            continue
+        own = [p for p in stated if (p.span, p.history) == (node.span, _history(node))]
+        if not (own and node.excuses):
+            continue
+        subject = find_subject(scope.histories[own[0].history])
+        known = [name for p in own for name in list_reading_names(subject, p.guarantee, p.words)]
+        known.append(STUCK)
+        for word in node.excuses:
+            if word.text in known:
+                excused.update((promise.property, word.text) for promise in own)
+            else:
+                help = did_you_mean(word.text, known) or f"its readings are {', '.join(known)}"
+                scope.unknown(word.text, word.span, "reading", known, help=help)
+    return frozenset(excused)
 
 
 def _list_stated(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> list[str]:

@@ -176,6 +176,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     every = (*found, *refined, *_deadlock(scope, items, codes, declared))
     within = _within(scope, items, instance)
     promises = histories.promises(scope, [(item, of.doc(item)) for item, of in items])
+    excused = histories.check_excuses(scope, [item for item, _ in items], promises)
     started = _variables(scope, items)
     defaults.check_all(scope)
     # All expressions are checked by now: what they use of functions and variables is known.
@@ -200,7 +201,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
             replace(promise, taken=declared & ({*promise.list_names()} - {promise.property}))
             for promise in promises
         ),
-        declared=declared, label_tests=frozenset(scope.label_tests),
+        excused=excused, declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
     if lines := [node for node, _ in declared_as(items, ast.Servers)]:
         from dsmc.frontend.typecheck.servers import check_servers

@@ -23,13 +23,16 @@ __all__ = [
     "Need",
     "Relation",
     "Subject",
+    "apply_reading",
     "expand_guarantee",
     "judges_recoveries",
     "list_declarations",
     "list_implied",
     "list_parts",
+    "list_reading_names",
     "list_readings",
     "map_synonyms",
+    "name_reading",
 ]
 
 DECLARATIONS = (*operations.DECLARATIONS, *transactions.DECLARATIONS, *events.DECLARATIONS)
@@ -62,6 +65,36 @@ def list_readings(subject: Subject, name: str, words: Collection[str] = ()) -> l
     if parts[0].variant and parts[0].variant not in words:  # the name alone stands for these parts
         parts = tuple(whole for whole in list_declarations(subject) if whole.title == name)
     return [reading for part in parts for reading in part.stricter]
+
+
+def apply_reading(
+    subject: Subject, name: str, words: Collection[str], reading: Reading
+) -> tuple[str, tuple[str, ...]]:
+    """Return the name and the words of the guarantee that a reading makes of `name(h, words…)`."""
+    if reading.guarantee:
+        modifiers = list_parts(subject, reading.guarantee, reading.words)[0].modifiers
+        words = [word for word in words if word in modifiers]
+    return reading.guarantee or name, tuple(sorted({*words, *reading.words}))
+
+
+def name_reading(reading: Reading, name: str, words: Collection[str]) -> str:
+    """Return the word after `excuses` for a reading, given the guarantee that `apply_reading` returns."""
+    return reading.name or "_".join((name, *words))
+
+
+def list_reading_names(subject: Subject, name: str, words: Collection[str] = ()) -> list[str]:
+    """Return the names of a guarantee's readings and of theirs, whether or not they apply to a spec."""
+    names = []
+    guarantees = [(name, tuple(sorted(words)))]
+    for guarantee in guarantees:  # the list grows
+        for reading in list_readings(subject, *guarantee):
+            stricter = apply_reading(subject, *guarantee, reading)
+            if stricter not in guarantees:
+                guarantees.append(stricter)
+            elif stricter != guarantee or not reading.name:
+                continue
+            names.append(name_reading(reading, *stricter))
+    return list(dict.fromkeys(names))
 
 
 def expand_guarantee(name: str) -> tuple[str, ...]:

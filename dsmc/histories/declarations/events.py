@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from functools import partial
 
-from dsmc.base.frozen import replace
 from dsmc.histories.declarations.model import (
     LASTING_PARTITION,
     Declaration,
@@ -50,11 +49,7 @@ _TWO_MESSAGES = _related("no run has two messages", relation=Relation.TWO_MESSAG
 #: Those of `total_order(b, global)`. In a cycle through three nodes, no two have a pair in common.
 GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
 
-_RECOVERED = Reading(
-    "a restarted node falls behind", words=("recovered",), premise=Premise.RESTART, warning="D807"
-)
-#: Released models accept this excuse under the code of its warning.
-_RECOVERED_REPLICA = replace(_RECOVERED, name="D807")
+_RECOVERED = Reading("a restarted node falls behind", words=("recovered",), premise=Premise.RESTART)
 _ONE_DELIVERY = Reading("a node delivers a message twice", "no_duplication")
 _NO_GAP = Reading("a node skips a message that another has delivered", "uniform_total_order")
 _NO_CYCLE = Reading(
@@ -66,7 +61,11 @@ _EVENTUAL_DELIVERY = Reading("the replicas end with different values", "converge
 _EACH_REQUEST = Reading("one update answers several requests", words=("each",))
 _ONE_EFFECT = Reading("a step or a compensation takes effect once too often", "exactly_once")
 _SETTLED = Reading(
-    "a saga is left half done", "all_or_compensated", ("any_order",), Premise.NO_SAGA_OUTCOME
+    "a saga is left half done",
+    "all_or_compensated",
+    ("any_order",),
+    Premise.NO_SAGA_OUTCOME,
+    name="all_or_compensated",
 )
 
 _DELIVERIES = Unchecked(
@@ -234,7 +233,7 @@ DECLARATIONS = (
         needs=(_VALUE, _UPDATED_VALUE),
         progress="All correct replicas show the same value",
         modifiers=("recovered",),
-        stricter=(_RECOVERED_REPLICA,),
+        stricter=(_RECOVERED,),
     ),
     Declaration(
         Subject.REPLICAS,

@@ -86,13 +86,12 @@ class Premise(Enum):
     UNANSWERED_READS = "reads, and recoveries or rows that `atomicity` judges"
     UNNAMED_KEYS = "rows, and transactions that need not name their keys in `ready`"
     NO_SAGA_OUTCOME = "no form of `all_or_compensated`"
-    PREDICATE_READS = "a `read_where`"
     #: Such a reading is checked under a partition that may last forever.
     HEALING = "a partition that must heal"
 
 
 class Reading(Frozen):
-    """A stricter form of a guarantee. If only that form is violated, the report says what was excused."""
+    """A stricter form of a guarantee, which is checked as a further property if the guarantee holds."""
 
     #: What happens in a run that only this form forbids. It completes "a run in which".
     excused: str
@@ -100,11 +99,9 @@ class Reading(Frozen):
     guarantee: str = ""
     words: tuple[str, ...] = ()
     premise: Premise = Premise.NONE
-    #: The code of a warning that suspects the same without a search.
-    warning: str = ""
     #: What a spec must change to the same effect, if it cannot just add the guarantee.
     edit: str = ""
-    #: The word with which a model accepts the excuse, if it is not the name of the stricter guarantee.
+    #: The word after `excuses`, if it is not the name of the stricter guarantee.
     name: str = ""
 
     def describe_run(self, clause: str = "") -> str:
@@ -114,7 +111,9 @@ class Reading(Frozen):
 
 
 #: The stricter reading of every kind of availability.
-LASTING_PARTITION = Reading("a request waits until the partition heals", premise=Premise.HEALING)
+LASTING_PARTITION = Reading(
+    "a request waits until the partition heals", premise=Premise.HEALING, name="lasting_partition"
+)
 
 
 class Unchecked(Frozen):
@@ -172,7 +171,7 @@ class Declaration(Frozen):
     is_for_recordings: bool = False
     #: What replaces the progress part on a recorded history, which is finite.
     on_recordings: str = ""
-    #: The readings to check if it holds. The first that is violated is reported.
+    #: The readings to check if it holds.
     stricter: tuple[Reading, ...] = ()
     #: The commands that try every guarantee leave it out, unless the spec states it.
     is_opt_in: bool = False

@@ -36,9 +36,6 @@ _RECURRING_READS = Need("no fair run keeps reading after its last update", "end"
 _SAME_SESSION = Reading(
     "a client's session loses its guarantee", words=("recovered",), premise=Premise.RESTART
 )
-_REAL_TIME = Reading(
-    "a read returns the earlier of two writes, as if it were the newer", words=("real_time",)
-)
 
 _consistency = partial(
     Declaration, Subject.OPERATIONS, Family.CONSISTENCY, needs=(_RESULT,), unchecked=ANSWERS
@@ -52,9 +49,7 @@ _session_order = partial(
 )
 _register = partial(_session_order, is_for_registers=True)
 _session_guarantee = partial(_register, partly_needs=())
-_fresh_reads = partial(
-    _session_guarantee, modifiers=("real_time", "recovered"), stricter=(_SAME_SESSION, _REAL_TIME)
-)
+_fresh_reads = partial(_session_guarantee, modifiers=("real_time", "recovered"))
 _availability = partial(
     Declaration,
     Subject.OPERATIONS,

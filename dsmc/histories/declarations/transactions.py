@@ -48,11 +48,8 @@ _STORED_UPDATES = Reading(
     NO_LOST_EFFECT,
     premise=Premise.UNANSWERED_READS,
 )
-#: Some guarantees count a `read_where` as a read only if its key matches.
-_NO_PHANTOM = Reading(
-    "a query misses a row that another transaction writes",
-    "phantom",
-    premise=Premise.PREDICATE_READS,
+_WHOLE_TRANSACTIONS = Reading(
+    "half a transaction takes effect", premise=Premise.UNNAMED_KEYS, name="half_transaction"
 )
 
 _recovery = partial(
@@ -76,7 +73,6 @@ _anomaly = partial(
     needs=(_COMMIT, _READ, _WRITE),
     unchecked=ANSWERS,
 )
-_item_anomaly = partial(_anomaly, stricter=(_NO_PHANTOM,))
 
 _availability = partial(
     Declaration,
@@ -174,7 +170,6 @@ DECLARATIONS = (
         _BISWAS,
         ("read_atomic",),
         synonyms=("causal_consistency", "tcc", "cc", "causal_cerone"),
-        stricter=(_COMMITTED_WRITERS, _NO_PHANTOM),
     ),
     _session_level(
         "read_atomic",
@@ -182,7 +177,6 @@ DECLARATIONS = (
         _BISWAS,
         ("read_committed_monotonic",),
         synonyms=("ra",),
-        stricter=(_COMMITTED_WRITERS, _NO_PHANTOM),
     ),
     _session_level(
         "read_committed_monotonic",
@@ -272,7 +266,7 @@ DECLARATIONS = (
         "atomicity",
         "The stores have all or none of each transaction's writes, and none of one that was rolled back",
         needs=(_RECOVERY, _WRITE, _RECOVERY_AFTER_WRITE),
-        stricter=(Reading("half a transaction takes effect", premise=Premise.UNNAMED_KEYS),),
+        stricter=(_WHOLE_TRANSACTIONS,),
     ),
     _recovery(
         "durability",
@@ -343,26 +337,26 @@ DECLARATIONS = (
         _ADYA,
         synonyms=("g1c",),
     ),
-    _item_anomaly("non_repeatable_read", "A transaction read two versions of a key", _ADYA),
-    _item_anomaly(
+    _anomaly("non_repeatable_read", "A transaction read two versions of a key", _ADYA),
+    _anomaly(
         "lost_update",
         "P4: two transactions read the same version of a key, and both wrote the key",
         _ADYA,
         synonyms=("p4",),
-        stricter=(_NO_PHANTOM, _STORED_UPDATES),
+        stricter=(_STORED_UPDATES,),
     ),
-    _item_anomaly(
+    _anomaly(
         "read_skew",
         "G-single: a cycle with exactly one anti-dependency",
         _ADYA,
         synonyms=("g_single",),
     ),
-    _item_anomaly(
+    _anomaly(
         "write_skew",
         "Each of two transactions overwrote a different key that the other read",
         _ADYA,
     ),
-    _item_anomaly(
+    _anomaly(
         "long_fork", "Two readers observed writes to different keys in opposite orders", _SOVRAN
     ),
     _anomaly("g2_item", "A cycle with an item anti-dependency", _ADYA),

@@ -32,15 +32,21 @@ def build_document(table: cap.Table) -> Document:
         (row.name, build_cell(row.without, is_brief=True), build_cell(row.during, is_brief=True))
         for row in table.rows
     ]
+    for without, during in table.failed_readings:
+        baseline = build_cell(without, is_brief=True) if without else Cell("not checked")
+        rows.append((during.name, baseline, build_cell(during, is_brief=True)))
+    shown = [*map(table.select_shown, table.rows), *(during for _, during in table.failed_readings)]
     head = ("without a partition", "during a partition")
     notes: list[str | Alert] = [*_describe_cut(table), *_list_notes(table)]
     if unmet := table.surprise:
         notes.append(Alert(f"expected: {unmet.expected}; found: {unmet.found}", "red"))
+        if advice := unmet.describe_acceptance():
+            notes.append(Alert(f"help: {advice}", "yellow"))
     return Document(
         title(table.reports[-1]),
         Table(("", *head), rows),
         notes=notes,
-        traces=[result.trace for result in map(table.select_shown, table.rows) if result.trace],
+        traces=[result.trace for result in shown if result.trace],
         conclusion=f"{table.summary}\n",
         summary=Cell(table.summary),
         page_table=Table(("property", *head), rows),

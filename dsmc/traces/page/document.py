@@ -30,9 +30,8 @@ class Cell(Frozen):
     view: Data | None = None
     #: Whether it is a violation that the model expects.
     is_expected: bool = False
-    #: Whether it holds with a reservation, and the lines below it.
+    #: Whether it holds with a reservation.
     is_qualified: bool = False
-    notes: tuple[str, ...] = ()
 
 
 class Section(Frozen):
@@ -174,7 +173,7 @@ class _Packer:
         if cell.is_expected:
             data["expected"] = True
         if cell.is_qualified:
-            data |= {"qualified": True, "notes": cell.notes}
+            data["qualified"] = True
         if cell.view is not None:
             data["view"] = self._numbers[id(cell.view)]
         return data

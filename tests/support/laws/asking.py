@@ -9,8 +9,9 @@ from dataclasses import replace as replace_field
 
 from dsmc import Limits, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, program_of
+from dsmc.checker.api import program_of
 from dsmc.ir.system import Temporal
+from tests.support.declared import check
 from tests.support.fuzz.compare import force_pauses, name_sizes
 from tests.support.laws.edits import EDITS
 from tests.support.laws.law import Law, confirm, skip

@@ -1,6 +1,6 @@
 """The law that the exit code follows from the verdicts and the `expect` lines.
 
-`derive_exit_code` is written from the manual (language.md, "Models", and integration.md, "Strict runs").
+`derive_exit_code` is written from the manual (language.md, "Models", and integration.md, "What fails a run").
 It reads only the JSON report, and never its `surprises`, which are what it tests.
 """
 
@@ -35,8 +35,6 @@ class Model(NamedTuple):
     implicit: frozenset[str]
     #: The guarantee of each part at rest.
     guarantees: dict[str, str]
-    #: The parts of the sagas that record `begin`.
-    begun: frozenset[str]
 
     def write(self):
         lines = [f"expect {name} {verdict}" for name, verdict in self.lines.items()]
@@ -45,29 +43,28 @@ class Model(NamedTuple):
         return f"\nmodel judged {{ {'; '.join(lines)} }}\n"
 
 
-def find_wanted_verdict(model, name, *, is_strict):
+def find_wanted_verdict(model, name):
     """Return the verdict that a property must have, or None if it may have any."""
     if name in model.lines:
         return model.lines[name]
     if model.expects_all or not model.lines or name in model.implicit or name == "no_range_error":
         return "holds"
-    guarantee_must_hold = model.lines.get(model.guarantees.get(name)) == "holds"
-    if guarantee_must_hold and (is_strict or name in model.begun):
+    if model.lines.get(model.guarantees.get(name)) == "holds":
         return "holds"
-    return "holds" if is_strict and "violated" not in model.lines.values() else None
+    return "holds" if "violated" not in model.lines.values() else None
 
 
 def derive_exit_code(model, report, *, is_strict):
     """Return the exit code that the manual gives for a JSON report."""
     codes = set()
     for prop in report["properties"]:
-        wanted = find_wanted_verdict(model, prop["name"], is_strict=is_strict)
+        wanted = find_wanted_verdict(model, prop["name"])
+        if owner := prop.get("reading_of"):
+            wanted = "holds" if find_wanted_verdict(model, owner) == "holds" else None
         if wanted and prop["verdict"] != wanted:
             codes.add(UNKNOWN if prop["verdict"] == "unknown" else FAILED)
-        elif is_strict and wanted == "holds" and prop.get("excuses"):
-            codes.add(FAILED)
-        if is_strict and prop["vacuity"] and prop["vacuity"]["whole"]:
-            codes.add(FAILED)
+        if prop["vacuity"] and prop["vacuity"]["whole"] and not (owner or prop.get("excuses")):
+            codes.add(UNKNOWN)
     if is_strict and any(caveat["kind"] == "dead-code" for caveat in report["caveats"]):
         codes.add(FAILED)
     return min(codes, default=PASSED)
@@ -76,13 +73,10 @@ def derive_exit_code(model, report, *, is_strict):
 def draw_model(report, rng):
     """Return lines that are mostly true of a plain check, so that a single property decides the code."""
     guarantees = {}
-    begun = set()
     for observer in report.system.observers:
         guarantee = observer.promise.property
         parts = [name for name in observer.properties if name != guarantee]
         guarantees |= dict.fromkeys(parts, guarantee)
-        if observer.history.is_saga:
-            begun.update(parts)
 
     lines = {}
     for result in report.results:
@@ -90,17 +84,17 @@ def draw_model(report, rng):
         if is_named and result.word in _WORDS and re.fullmatch(r"\w+", result.name):
             lines[result.name] = result.word if rng.random() < 0.9 else rng.choice(_WORDS)
     implicit = (prop.name for prop in report.system.properties if isinstance(prop, _IMPLICIT))
-    return Model(lines, rng.random() < 0.2, frozenset(implicit), guarantees, frozenset(begun))
+    return Model(lines, rng.random() < 0.2, frozenset(implicit), guarantees)
 
 
-def _is_ambiguous(model, report, *, is_strict):
+def _is_ambiguous(model, report):
     """The report does not say if a part fails only because its guarantee does, or which review stopped."""
     violated = {prop["name"] for prop in report["properties"] if prop["verdict"] == "violated"}
     for part, guarantee in model.guarantees.items():
         if {part, guarantee} <= violated and part not in model.lines:
             return True
     kinds = {caveat["kind"] for caveat in report["caveats"]}
-    return is_strict and "incomplete-review" in kinds
+    return "incomplete-review" in kinds
 
 
 def run_command(command, path):
@@ -124,7 +118,7 @@ def compare_exit_code(subject, model, command):
     """Return the outcome of one command on a spec with a model."""
     found, report = run_command(command, subject.write(subject.text + model.write()))
     is_strict = command.endswith("strict")
-    if _is_ambiguous(model, report, is_strict=is_strict):
+    if _is_ambiguous(model, report):
         return skip("the report leaves the code open")
 
     derived = derive_exit_code(model, report, is_strict=is_strict)

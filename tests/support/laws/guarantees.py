@@ -14,7 +14,6 @@ from dsmc.frontend.readings import find_readings
 from dsmc.frontend.typecheck.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Family, judges_recoveries, list_implied
-from dsmc.histories.declarations.model import Premise
 from dsmc.ir.system import is_never_stuck
 from tests.support.laws.budgets import list_limits
 from tests.support.laws.extras import ENDLESS_HISTORY
@@ -102,16 +101,19 @@ def check_excuses(subject, _):
     program = program_of(subject.job)
     for promise in program.promises:
         results = [r for r in subject.ordinary_report.results if r.name in promise.list_names()]
-        excuses = [excuse for r in results for excuse in r.excuses]
+        readings = subject.ordinary_report.readings
+        own = (r for r in readings if r.reading.owner == promise.property)
         # A line with a placeholder needs the author's knowledge.
-        statements = [excuse.statement for excuse in excuses if excuse.statement]
+        statements = [
+            r.reading.statement for r in own if r.word == "violated" and r.steps is not None
+        ]
         lines = [line for line in statements if not re.search(r"\(keys\)|required_steps|…", line)]
         for line in lines:
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
-            for reading, stricter in find_readings(program, promise):
-                if not reading.edit and reading.premise is not Premise.HEALING:
-                    line = write_guarantee(stricter)
+            for stated in find_readings(program, promise):
+                if not stated.has_own_runs:
+                    line = write_guarantee(stated.promise)
                     yield confirm("holds", _judge_line(subject, promise, line), line)
 
 

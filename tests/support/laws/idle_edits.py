@@ -10,9 +10,10 @@ from dataclasses import replace as replace_field
 
 from dsmc import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, program_of
+from dsmc.checker.api import program_of
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
+from tests.support.declared import check
 from tests.support.laws.law import Law, compare_verdicts, confirm, differ, skip
 from tests.support.laws.rewriting import join_assertions
 from tests.support.laws.subject import PLAIN, RANGE_ERROR, list_verdicts, strip_model

@@ -8,11 +8,11 @@ from dsmc.analyses.learning import Tuning, learn
 from dsmc.analyses.pasting import mark_unpastable
 from dsmc.analyses.prove import prove
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check
 from dsmc.checker.ledger import is_witness
 from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant
 from tests.support import invariants
+from tests.support.declared import check
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
 from tests.support.laws.subject import ORDINARY, list_verdicts, strip_model
 

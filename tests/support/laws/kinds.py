@@ -9,11 +9,12 @@ import dataclasses
 
 from dsmc import Reductions
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, compile_job
+from dsmc.checker.api import compile_job
 from dsmc.checker.details.kinds import Kind, classify_write
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.reduce.plan import at_once
+from tests.support.declared import check
 from tests.support.laws.law import AGREES, Law, differ
 from tests.support.laws.subject import ORDINARY, strip_model
 from tests.support.oracle import Now, Oracle

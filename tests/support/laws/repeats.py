@@ -6,8 +6,9 @@ import re
 from unittest import mock
 
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, program_of
+from dsmc.checker.api import program_of
 from dsmc.ir.protocol import NetworkKind
+from tests.support.declared import check
 from tests.support.laws.law import Law, compare_verdicts
 from tests.support.laws.subject import ORDINARY, list_verdicts, strip_model
 

@@ -11,10 +11,10 @@ from dsmc.analyses.testgen.choose import Walker
 from dsmc.analyses.testgen.entries import Describer
 from dsmc.analyses.testgen.probes import Prober
 from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_runs
-from dsmc.checker.api import check
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.syntax import ast
 from dsmc.traces.scenarios.export import export_scenario
+from tests.support.declared import check
 from tests.support.laws.components import list_instances, set_budget
 from tests.support.laws.law import AGREES, Law, confirm, differ
 from tests.support.laws.subject import PLAIN, get_verdict, identify

@@ -16,7 +16,7 @@ from click.testing import CliRunner
 from dsmc import Limits, Mistakes, Options, Overrides, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, check_program, compile_job, program_of
+from dsmc.checker.api import check_program, compile_job, program_of
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.verdicts import Evidence
 from dsmc.cli import main
@@ -27,6 +27,7 @@ from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.syntax import ast
 from dsmc.ir.system import Assertion
 from dsmc.reduce.plan import NO_REDUCTIONS
+from tests.support.declared import check
 from tests.support.meaning.rewrites import edit_text, find_nodes, parse_text, replace_node
 from tests.support.meaning.sample import ATTACHMENTS
 

@@ -7,7 +7,6 @@ from __future__ import annotations
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits, Run, SearchConfig, Verdict
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -20,6 +19,7 @@ from dsmc.search.api import search
 from dsmc.search.goal import Goal
 from dsmc.traces.runs.validate import decides
 from dsmc.traces.scenarios.export import export_scenario, reproduces
+from tests.support.declared import check
 from tests.support.generator.shapes.amounts import AMOUNT
 from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import ORDINARY, PLAIN, RANGE_ERROR, list_verdicts, strip_model

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Frozen
 from dsmc.checker.inputs.partitions import Faults, Partitions, PartitionScope
+from dsmc.checker.options import FurtherReading
 from dsmc.checker.results import Result, Vacuous
 from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.frontend.cap_requirements import Requirement
@@ -42,6 +43,8 @@ class Finding(Frozen):
 
     result: Result
     faults: tuple[Faults, ...]
+    #: The results of the property's readings in the same check.
+    readings: tuple[Result, ...] = ()
 
 
 class Row(Frozen):
@@ -124,6 +127,15 @@ class Classification(Frozen):
         """Return the guarantees that hold during a partition."""
         rows = [row for row in self.rows if row.during.verdict is _HOLDS]
         return [row.requirement.promise for row in rows if row.requirement.promise]
+
+    def list_readings(self) -> list[FurtherReading]:
+        """Return the results of the readings during a partition, for the properties that hold there."""
+        found: dict[str, FurtherReading] = {}
+        for row in self.rows:
+            faults = f'--faults "{row.partitioned.faults[0].text}"'
+            for result in row.partitioned.readings if row.during.verdict is _HOLDS else ():
+                found.setdefault(result.name, FurtherReading(faults, result))
+        return list(found.values())
 
     def describe_one_way(self) -> list[str]:
         """Return a note for each broadcast whose defining guarantees were left out."""

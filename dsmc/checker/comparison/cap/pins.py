@@ -59,6 +59,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
         attempts=(*report.attempts, entry),
         warnings=(*report.warnings, *warnings),
         notes=(*report.notes, *found.describe_one_way(), *_describe_assertions(report, search)),
+        further_readings=(*report.further_readings, *found.list_readings()),
         interrupted=search.is_interrupted,
     )
     if unmet := compare_class(expected, found):

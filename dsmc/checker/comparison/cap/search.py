@@ -28,6 +28,7 @@ from dsmc.checker.inputs.partitions import (
 from dsmc.checker.limited import report_unknown, run_limited
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
+from dsmc.checker.readings.rows import apply_readings
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.table import review_guarantees
 from dsmc.checker.run.runner import Runner
@@ -223,8 +224,9 @@ class ClassSearch:
 
     def _check_property(self, required: Requirement, group: _Group, faults: Faults) -> Finding:
         report = self._check_group(group, faults)
-        result = find_named_result(report, required.name)
-        return Finding(doubt_if_time_stops(report, result), (faults,))
+        result = apply_readings(self._job, report, find_named_result(report, required.name))
+        readings = (r for r in report.readings if r.reading and required.name in r.reading.owners)
+        return Finding(doubt_if_time_stops(report, result), (faults,), tuple(readings))
 
     def _check_group(self, group: _Group, faults: Faults) -> Report:
         """Return the report on some properties under some faults, which is computed once."""
@@ -260,13 +262,12 @@ def _are_consistency_guarantees(group: _Group) -> bool:
 
 
 def _holds_without_caveat(result: Result) -> bool:
-    """Return whether a property holds, is known not to be vacuous, and is not temporal.
+    """Return whether a property holds with all its readings, is known not to be vacuous, and is not temporal.
 
     A temporal one has antecedents, and only its own search shows whether fewer faults still reach them.
     """
-    is_exercised = result.vacuity is None and not result.vacuity_doubt
     is_temporal = isinstance(result.prop, Temporal)
-    return result.verdict is Verdict.HOLDS and is_exercised and not is_temporal
+    return result.verdict is Verdict.HOLDS and not result.is_qualified and not is_temporal
 
 
 def _review_vacuity(variant: JobVariant, options: Options, wider: Report) -> Report:

@@ -1,6 +1,5 @@
-"""`--strict`: turns the signs of a weakened design into unmet expectations.
+"""Judges what only all models of a spec show together.
 
-`model` judges what one model shows: excused runs, and violations that no `expect` line covers. `suite` judges
-what only all models of a spec show together: vacuous properties and dead code. Each failure names the line
-that accepts it on purpose. `tolerated` seeks the excused runs with the faults of each `tolerates` line.
+A property that is vacuous in every model is unknown, and a spec that no model checks is an error. Code that
+runs in no model gets a warning, which `--strict` turns into a failure.
 """

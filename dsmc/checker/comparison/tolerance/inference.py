@@ -15,12 +15,12 @@ from dsmc.ir.faults import Trait, list_faults
 from dsmc.traces.model import Trace
 
 
-def _find_monotone_range(prop: y.Property, axis: Axis, level: int) -> tuple[int, int]:
+def _find_monotone_range(name: str, axis: Axis, level: int) -> tuple[int, int]:
     """Return the lowest and highest budget of one fault to which a verdict at `level` may carry over.
 
     Within that range, a larger budget only adds runs, and so keeps every counterexample and witness.
     """
-    if axis.kind not in list_faults(Trait.MONOTONE) or prop.name in axis.observed_by:
+    if axis.kind not in list_faults(Trait.MONOTONE) or name in axis.observed_by:
         return level, level
     if axis.adds_steps:
         # Declaring the fault at all changes the runs, so 0 cannot be compared with the other budgets.
@@ -36,9 +36,10 @@ def list_implied(lattice: Lattice, point: Point, result: Result) -> Iterator[Poi
     has_run = holds if is_witness(result.prop) else not holds  # a witness or a counterexample
     trace = None if _may_omit_loss(result.prop) else result.trace
     used = _count_used(lattice, point, trace) if trace else point
+    name = result.reading.subject if result.reading else result.name
     ranges = []
     for axis, level, least in zip(lattice.axes, point, used, strict=True):
-        lowest, highest = _find_monotone_range(result.prop, axis, level)
+        lowest, highest = _find_monotone_range(name, axis, level)
         if has_run:  # the run exists under every budget that covers its faults
             ranges.append(range(max(lowest, least), highest + 1))
         else:  # a smaller budget adds no run

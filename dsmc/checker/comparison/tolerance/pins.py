@@ -17,12 +17,12 @@ from dsmc.checker.guarantee_parts import list_implied_parts, map_covered_parts
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested.purposes import CheckPurpose
-from dsmc.checker.options import Options, Report
+from dsmc.checker.options import FurtherReading, Options, Report
+from dsmc.checker.readings.decide import list_readings
 from dsmc.checker.results import LogEntry, Result, Surprise
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import catch_stop
-from dsmc.engine.time_left import TimeLeft
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.models import ExpectTolerance
@@ -33,13 +33,15 @@ from dsmc.ir.protocol import Fault
 def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | None) -> Report:
     """Add the unmet `tolerates` expectations to the report of a check. Raises `Mistakes`."""
     known = {prop.name for prop in report.system.properties}
+    if report.is_compiled:
+        readings = list_readings(derive(report.job))
+        known |= {stated.name for stated in readings if stated.subject in known}
     names = tuple(pin.name for pin in list_pins(report.job) if pin.name in known)
     if not names:
         return report
 
     options = replace(options, properties=names)
     began = time.perf_counter()
-    seconds_left = TimeLeft(options.limits.seconds)
     with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt
@@ -52,17 +54,9 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
         size = f"{tolerance.states:,} states"
         entry = LogEntry("tolerance", "all fault budgets", "tolerance", seconds, prepared=size)
         report = replace(report, attempts=(*report.attempts, entry))
-        unmet = tolerance.surprises
-        if options.fail_on_caveats:
-            unmet += tuple(_demand_parts(tolerance))
-        report = replace(report, interrupted=tolerance.interrupted)
-        if options.fail_on_caveats or report.job.acceptances:
-            from dsmc.checker.comparison.strict.tolerated import ToleratedReview
-
-            pinned = _map_met_pins(tolerance, unmet)
-            options_left = replace(options, limits=options.limits.with_left(seconds_left()))
-            review = ToleratedReview(tolerance.lattice, pinned, options_left, check, watch)
-            report = review.add_to(report)
+        unmet = (*tolerance.surprises, *_demand_parts(tolerance))
+        further = (*report.further_readings, *list_tolerated_readings(tolerance))
+        report = replace(report, further_readings=further, interrupted=tolerance.interrupted)
     if caught.reason:
         unmet = tuple(
             Surprise(f"the tolerance of {name} is decided", caught.reason, name, unknown=True)
@@ -72,20 +66,25 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     return replace(report, surprises=(*report.surprises, *unmet))
 
 
-def _map_met_pins(found: Tolerance, unmet: Iterable[Surprise]) -> dict[str, list[Point]]:
-    """Return the budgets of each `tolerates` line that is met, by the name of its property."""
-    names = {profile.prop.name for profile in found.profiles}
-    names -= {surprise.property for surprise in unmet}
-    pinned = {}
-    for pin in list_pins(found.job):
-        if pin.name in names:
-            points = (_find_point(found.job, found.lattice, block) for block in pin.budgets)
-            pinned[pin.name] = [point for point in points if point is not None]
-    return pinned
+def list_tolerated_readings(found: Tolerance) -> Iterator[FurtherReading]:
+    """Yield the results of the readings with the budgets that a `tolerates` line claims for their guarantee.
+
+    Example: `fifo_order` may tolerate a duplicate only because it lets a node deliver a message twice.
+    """
+    pinned = {pin.name for pin in list_pins(found.job)} - {s.property for s in found.surprises}
+    largest = {p.prop.name: p.largest for p in found.profiles if p.prop.name in pinned}
+    for profile in found.readings:
+        assert profile.reading is not None
+        tolerated = [top for name in profile.reading.owners for top in largest.get(name, ())]
+        for point in (*profile.smallest, *profile.unknown, *profile.largest):
+            result = profile.evidence[point].result
+            if any(is_within(point, top) for top in tolerated) and not result.follows_from:
+                faults = found.lattice.describe(point)
+                yield FurtherReading(faults, replace(result, reading=profile.reading))
 
 
 def _demand_parts(found: Tolerance) -> Iterator[Surprise]:
-    """Yield a failure of a strict check for each guarantee that fails at rest with faults that it tolerates.
+    """Yield a failure for each guarantee that fails at rest with faults that it tolerates.
 
     If it tolerates all of the model's faults, the model's own check decides that.
     """

@@ -11,6 +11,7 @@ from dsmc.checker.results import Result, Surprise
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import CUT_OFF
 from dsmc.frontend.project import Job
+from dsmc.frontend.readings import StatedReading
 from dsmc.ir.system import Property, System
 from dsmc.traces.scenarios.enact import CUT_SHORT
 
@@ -34,9 +35,12 @@ def _rank_worst_first(evidence: Evidence) -> int:
 class Profile:
     """The verdicts of one property. Its boundary may be read only after the last `record`."""
 
-    def __init__(self, lattice: Lattice, prop: Property) -> None:
+    def __init__(
+        self, lattice: Lattice, prop: Property, reading: StatedReading | None = None
+    ) -> None:
         self.lattice = lattice
         self.prop = prop
+        self.reading = reading
         self.evidence: dict[Point, Evidence] = {}
         #: The runs for larger budgets, at which a range error may keep a check from finding them.
         self._unconfirmed: dict[Point, Evidence] = {}
@@ -135,6 +139,8 @@ class Tolerance(Frozen):
     states: int
     interrupted: bool
     surprises: tuple[Surprise, ...] = ()
+    #: The profiles of all readings. Those that get a row are among the `profiles` too.
+    readings: tuple[Profile, ...] = ()
 
     @property
     def results(self) -> tuple[Result, ...]:

@@ -49,7 +49,7 @@ def judge_mirrors(
         check.runner.raise_if_stopped()
         # Often no mirror lags. That is an invariant, which allows more reductions.
         strict = forbid_lag(program)
-        work = schedule.LEAST_READINGS_WORK if original.deadline else math.inf
+        work = schedule.NESTED_STUCK_WORK if original.deadline else math.inf
         proved = prove(check, strict, lower(strict), names, work)
         names = _list_with_other_parts(system, set(names).difference(proved))
         numbers = {number for number in numbers if system.properties[number].name in names}

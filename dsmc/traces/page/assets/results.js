@@ -69,7 +69,7 @@ function renderSection(section, linkTo, { isOpen }) {
 
 function renderCell(cell, linkTo) {
   const content = cell.status ? renderVerdict(cell, linkTo) : cell.text;
-  return html("td", {}, content, cell.notes?.map((note) => sentence(note)));
+  return html("td", {}, content);
 }
 
 /** Renders a cell as a badge, which links to its trace if it has one. */
@@ -97,7 +97,7 @@ function renderTabs(section, linkTo, currentView) {
 
       const text = isList(section) ? name.text : `${name.text}, ${columnTitles[column]}`;
       const tab = renderVerdict({ ...cell, text }, linkTo, currentView);
-      tab.title = [cell.text, ...(cell.notes ?? [])].join("\n");
+      tab.title = cell.text;
       tabs.push(tab);
     }
   }

@@ -45,7 +45,10 @@ def write_history(rng):
     )
     text, names, faults = rng.choice(kinds)(lambda *ways: rng.choice(ways))
     chosen = rng.sample(names, rng.randint(1, min(3, len(names))))
-    guarantees = "".join(f"guarantee {name}{'' if '(' in name else '(h)'}\n" for name in chosen)
+    lines = [f"guarantee {name}{'' if '(' in name else '(h)'}" for name in chosen]
+    if len(lines) > 1 and "never stuck" not in lines[-1]:
+        lines[-1] += " excuses stuck"
+    guarantees = "".join(f"{line}\n" for line in lines)
     return f"spec history\n{text}\n{guarantees}faults {{ {rng.choice(faults)} }}\n"
 
 

@@ -21,8 +21,8 @@ from typing import NamedTuple
 
 from dsmc import Mistakes, Options
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check
 from dsmc.frontend.typecheck.models import ExpectProperty
+from tests.support.declared import check
 from tests.support.laws import corpus
 from tests.support.laws.law import AGREES, differ, skip
 from tests.support.laws.respelling import expressions

@@ -1,21 +1,22 @@
 """Decides whether the rows at rest can keep an uncommitted transaction that no run commits as it is.
 
 A transaction's *shape* is its session, its number there, the place of its `begin`, and the keys that it has
-written. Random runs give most of the shapes that are committed. If those explain all rows, there is no
-excuse. Otherwise a second search either finds a further committed shape, or shows that there is none.
+written. Random runs give most of the shapes that are committed. If those explain all rows, the reading
+holds. Otherwise a second search either finds a further committed shape, or shows that there is none.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable
 from itertools import count, islice
 
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.base.frozen import replace
-from dsmc.checker.review.excuses.search import Answer, ReadingSearch
+from dsmc.checker.results import Result
 from dsmc.checker.review.walks import walk_by_action
+from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
-from dsmc.frontend.variants import JobVariant, derive
+from dsmc.frontend.variants import derive
 from dsmc.histories.observing.completeness import LearntShapes
 from dsmc.histories.observing.endings import unwrap_endings
 from dsmc.ir.history import KNOWN_SHAPES, LEARNT_SHAPES, WHOLE, Promise
@@ -26,8 +27,8 @@ _serial_numbers = count()
 
 
 def find_half_transaction(
-    job: Job, with_rows: Promise, search: ReadingSearch, *, is_full: bool
-) -> Answer:
+    job: Job, with_rows: Promise, check: Callable[[list[Promise]], list[Result]]
+) -> Result:
     """Search for a run whose final rows keep a part of a transaction that was never committed.
 
     `atomicity` allows an unfinished transaction to take effect. That is suspicious if no run commits one with
@@ -39,42 +40,27 @@ def find_half_transaction(
     )
     shapes = _sample_shapes(job, with_rows)
     while True:
-        unexplained_rows = search.decide(
-            _derive_with_shapes(job, with_rows, WHOLE, shapes), is_full=is_full
-        )
-        if not unexplained_rows.is_violated:
+        (unexplained_rows,) = check([replace(with_rows, words=(WHOLE, *sorted(shapes)))])
+        if unexplained_rows.verdict is not Verdict.VIOLATED:
             return unexplained_rows
-        new_commit = search.decide(
-            _derive_with_shapes(job, without_rows, KNOWN_SHAPES, shapes), is_full=is_full
-        )
-        if not new_commit.is_violated:
-            return new_commit if new_commit.doubt else unexplained_rows
-        shape = new_commit.clause  # the diagnosis of this run is the shape of its commit
+        (new_commit,) = check([replace(without_rows, words=(KNOWN_SHAPES, *sorted(shapes)))])
+        if new_commit.verdict is Verdict.HOLDS:
+            return unexplained_rows
+        if new_commit.verdict is Verdict.UNKNOWN:
+            return new_commit
+        shape = (
+            new_commit.describe_violation()
+        )  # the diagnosis of this run is the shape of its commit
         if not shape or shape in shapes:
-            return Answer(doubt="a run that commits could not be replayed")
+            note = "a run that commits could not be replayed"
+            return Result(new_commit.prop, Verdict.UNKNOWN, note=note)
         shapes.add(shape)
-
-
-def learn_shapes(with_rows: Promise) -> Promise:
-    """Return a form of the guarantee whose observer collects the shapes of the commits that it sees.
-
-    It serves a search that visits all states first, and only then judges the rows.
-    """
-    # All searches of a process share equal observers, so this one is made unlike any other.
-    return replace(with_rows, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
-
-
-def _derive_with_shapes(
-    job: Job, promise: Promise, form: str, shapes: Collection[str]
-) -> JobVariant:
-    """Return the job with one form of the guarantee, selected by `form`, that is given the known `shapes`."""
-    stated = replace(promise, words=(form, *sorted(shapes)))
-    return derive(job, properties=[promise.property], guarantees=[stated])
 
 
 def _sample_shapes(job: Job, promise: Promise) -> set[str]:
     """Return the shapes of the transactions that some random runs commit."""
-    learner = learn_shapes(promise)
+    # All searches of a process share equal observers, so this one is made unlike any other.
+    learner = replace(promise, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
     system = derive(job, properties=[promise.property], guarantees=[learner]).system
     if list_wide_choices(system):
         return set()  # a walk would enumerate them, so the searches find all shapes

@@ -1,0 +1,230 @@
+"""Gives each reading a result, with as few searches as possible."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Sequence
+from functools import partial
+
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.frozen import replace
+from dsmc.base.limits import no_overtime, overtime
+from dsmc.base.phases import phase
+from dsmc.checker.expectations import is_accepted
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested import CheckContext, run_nested
+from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.options import Report
+from dsmc.checker.readings.rows import add_excuses
+from dsmc.checker.results import Result
+from dsmc.checker.review.loop import catch_failed_review
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import ProgramVariant
+from dsmc.checker.verdicts import find_named_result, has_counterexample, rename_result
+from dsmc.engine.outcome import WORST_FIRST, Verdict
+from dsmc.engine.stop import INTERRUPTED
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.guarantees import has_quiescent_part, list_properties, write_guarantee
+from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.readings import StatedReading, find_all_readings, is_excused
+from dsmc.frontend.variants import JobVariant, derive
+from dsmc.histories.declarations.model import Premise
+from dsmc.ir.history import STUCK, ProgressForm, Promise
+
+_Readings = Sequence[StatedReading]
+
+
+@overtime()  # the time limit must not discard the verdicts between its searches
+def add_readings(check: CheckContext, variant: JobVariant, report: Report) -> Report:
+    """Decide the readings of what holds in the `report` on a variant, and return it with their results.
+
+    A limit, Ctrl-C or a bug in dsmc makes a reading unknown, and keeps all other results.
+    """
+    if not report.is_compiled or not any(map(_is_proved, report.results)):
+        return report
+    readings = list_readings(variant)
+    if not readings:
+        return report
+
+    options = check.find_options_left()
+    options = replace(options, limits=replace(options.limits, enough=frozenset()))
+    runner = Runner(options.limits, check.runner.watch)
+    if report.interrupted:
+        runner.notice(INTERRUPTED)
+    check = replace(check, options=options, runner=runner)
+
+    decider = _Decider(check.learn_from(report.statistics, report.shortcut), variant, report)
+    decider.decide_all(readings)
+    report = add_excuses(replace(decider.report, readings=tuple(decider.decided.values())))
+    return replace(runner.add_log(report), interrupted=runner.interrupted)
+
+
+def list_readings(variant: JobVariant) -> list[StatedReading]:
+    """Return the readings of a variant's properties, including those that it does not select.
+
+    An analysis that adds a guarantee tries the stricter guarantees itself. So only the readings that it has
+    no other way to check are listed for that one: stuck states, and those of `available`.
+    """
+    declared = {promise.property for promise in unchosen(variant.job).promises}
+    added = [promise for promise in variant.guarantees if promise.property not in declared]
+    tried = {promise.property for promise in added if promise.guarantee != "available"}
+    readings = find_all_readings(replace(variant, properties=None).program)
+    return [stated for stated in readings if stated.word == STUCK or stated.owner not in tried]
+
+
+def _is_proved(result: Result) -> bool:
+    """A search that examines only some runs has a word of its `own` instead of "holds"."""
+    return result.verdict is Verdict.HOLDS and not result.own
+
+
+class _Decider:
+    """The searches for the readings of one report."""
+
+    def __init__(self, check: CheckContext, variant: JobVariant, report: Report) -> None:
+        self._check = check
+        self._variant = variant
+        self._program = replace(variant, properties=None).program
+        self.report = report
+        #: The results so far, by the names of the readings.
+        self.decided: dict[str, Result] = {}
+        #: The properties and readings that hold, so that their own readings are due.
+        self._holding = {result.name for result in report.results if _is_proved(result)}
+
+    def decide_all(self, readings: _Readings) -> None:
+        """Decide stuck states, then the readings that can share a search, and last the others.
+
+        A reading whose weaker form is violated gets no result, because one run explains both.
+        """
+        stuck = [stated for stated in readings if stated.word == STUCK]
+        self._decide(stuck, self._search_stuck_states)
+
+        others = [stated for stated in readings if stated.word != STUCK]
+        if not (self.report.statistics.applied or self.report.statistics.stopped):
+            # In a larger system, one reading could prevent the reductions that another needs.
+            self._decide([stated for stated in others if stated.can_share], self._search_together)
+        for stated in sorted(others, key=lambda stated: not stated.can_share):
+            self._decide([stated], self._search_alone)
+
+    def _decide(self, readings: _Readings, search: Callable[[_Readings], list[Result]]) -> None:
+        """Run a search for those of some readings that are due, and record its results."""
+        due = self._list_due(readings)
+        if not due:
+            return
+        for stated, result in zip(due, self._run_limited(search, due), strict=True):
+            if not self._holding.issuperset(stated.requires):
+                continue
+            result = replace(rename_result(result, stated.name), reading=result.reading or stated)
+            self.decided[stated.name] = result
+            if result.verdict is Verdict.HOLDS:
+                self._holding.add(stated.name)
+            elif self._check.known:
+                self._check.known.add(result)
+
+    def _list_due(self, readings: _Readings) -> list[StatedReading]:
+        """Return the undecided readings whose weaker forms hold, or are among these."""
+        results = (*self.report.results, *self.decided.values())
+        if self._check.options.first and has_counterexample(results):
+            return []
+        due: dict[str, StatedReading] = {}
+        for stated in readings:
+            is_settled = any(is_accepted(self.report.job, weaker) for weaker in stated.weaker)
+            is_open = stated.name not in self.decided and not is_settled
+            if is_open and self._holding.union(due).issuperset(stated.requires):
+                due.setdefault(stated.name, stated)
+        return list(due.values())
+
+    def _run_limited(
+        self, search: Callable[[_Readings], list[Result]], readings: _Readings
+    ) -> list[Result]:
+        """Run a search in the time that is left. If it does not end, all its readings are unknown."""
+        runner = self._check.runner
+        with (
+            catch_failed_review("the check of a stricter reading", runner.notice) as caught,
+            enforce_limits(self._check.find_options_left().limits),
+            phase("checking stricter readings"),
+            no_overtime(),
+        ):
+            runner.raise_if_stopped()
+            try:
+                return search(readings)
+            except Mistakes as mistakes:  # a further observer may exceed a limit of the language
+                caught.reason = mistakes.diagnostics[0].message
+        return [
+            Result(stated.placeholder, Verdict.UNKNOWN, note=caught.reason) for stated in readings
+        ]
+
+    def _search_stuck_states(self, readings: _Readings) -> list[Result]:
+        from dsmc.checker.readings.stuck import decide_stuck_states
+
+        self.report, results = decide_stuck_states(
+            self._check, self._variant, self.report, readings
+        )
+        return results
+
+    def _search_together(self, readings: _Readings) -> list[Result]:
+        promises = [self._choose_progress(stated) for stated in readings]
+        found = self._check_guarantees(self._variant, promises)
+
+        results = []
+        for stated, promise, result in zip(readings, promises, found, strict=True):
+            is_stuck = result.trace is not None and result.trace.loop is not None
+            statement = write_guarantee(promise) if is_stuck else stated.statement
+            results.append(replace(result, reading=replace(stated, statement=statement)))
+        return results
+
+    def _search_alone(self, readings: _Readings) -> list[Result]:
+        (stated,) = readings
+        promise = stated.promise
+        assert promise is not None
+        match stated.reading.premise:
+            case Premise.HEALING:
+                variant, faults = self._stop_healing(promise)
+                (result,) = self._check_guarantees(variant, [promise])
+                stated = replace(stated, statement=f"faults {{ {faults} }}")
+                note = f"with `{stated.statement}`" if result.trace else result.note
+                return [replace(result, reading=stated, note=note)]
+            case Premise.UNNAMED_KEYS:
+                from dsmc.checker.readings.half_transactions import find_half_transaction
+
+                check = partial(self._check_guarantees, self._variant)
+                return [find_half_transaction(self._variant.job, promise, check)]
+        return self._search_together(readings)
+
+    def _choose_progress(self, stated: StatedReading) -> Promise:
+        """Return the guarantee of a reading. It forbids stuck states, unless its owner has some already."""
+        promise = stated.promise
+        assert promise is not None
+        has_stuck_run = is_excused(self._program, stated.owner, STUCK) or any(
+            result.reading.word == STUCK and result.reading.owner == stated.owner
+            for result in self.decided.values()
+            if result.reading and result.verdict is not Verdict.HOLDS
+        )
+        if has_stuck_run or not has_quiescent_part(self._program, promise):
+            return promise
+        return replace(promise, progress=ProgressForm.NEVER_STUCK)
+
+    def _stop_healing(self, promise: Promise) -> tuple[JobVariant, str]:
+        """Return the variant in which a partition may last forever, and its faults as text."""
+        from dsmc.checker.inputs.partitions import find_partitions
+
+        # As in `dsmc cap`, each client keeps a server. Otherwise no design would be available.
+        job = self._variant.job
+        topology = find_topology(self._program, [promise.history])
+        faults = find_partitions(job, self._program, topology).build_faults(heals=False)
+        lasting = derive(job, faults=[*faults.others, *faults.partitions])
+        return replace(self._variant, job=lasting.job), faults.text
+
+    def _check_guarantees(self, variant: JobVariant, promises: Iterable[Promise]) -> list[Result]:
+        """Check some guarantees in one system, and return for each the worst result of its parts."""
+        promises = tuple(promises)
+        names = [list_properties(self._program, promise) for promise in promises]
+        selected = [name for parts in names for name in parts]
+        variant = derive(
+            variant.job, properties=selected, guarantees=promises, rewrite=variant.rewrite
+        )
+        report = run_nested(self._check, ProgramVariant.compile(variant), CheckPurpose.READINGS)
+
+        worst = []
+        for parts in names:
+            results = (find_named_result(report, name) for name in parts)
+            worst.append(min(results, key=lambda result: WORST_FIRST.index(result.verdict)))
+        return worst

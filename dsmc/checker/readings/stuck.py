@@ -1,0 +1,177 @@
+"""The reading of every property that is judged at rest, which judges the runs that never come to rest.
+
+Such a run violates the reading if it is stuck, as it would violate `never stuck`. It also does if the
+condition keeps turning false, as when two controllers overwrite each other forever.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from dsmc.base.caveats import Caveat, CaveatKind
+from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
+from dsmc.checker.coverage.antecedents import has_premise
+from dsmc.checker.expectations import is_accepted
+from dsmc.checker.nested import CheckContext, run_nested
+from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.options import Report
+from dsmc.checker.plan import schedule
+from dsmc.checker.results import Result
+from dsmc.checker.review.antecedents import replace_vacuity
+from dsmc.checker.review.needs import add_vacuous_guarantees
+from dsmc.checker.strategies.explicit import ProgramVariant, list_holding
+from dsmc.checker.strategies.stuck.search import StuckAnswer, StuckQuestion, find_stuck_states
+from dsmc.checker.verdicts import build_results, find_named_result, judge_unsettled
+from dsmc.engine.outcome import Verdict
+from dsmc.engine.stop import RESUMABLE, cause_of
+from dsmc.frontend.readings import StatedReading
+from dsmc.frontend.variants import JobVariant, restate_progress
+from dsmc.ir.history import ProgressForm
+from dsmc.ir.protocol import Program
+
+#: A sentence names this many of the steps that repeat.
+_STEPS_SHOWN = 3
+
+
+class _Answer(NamedTuple):
+    """The answer for one property. With all defaults, its work always comes to rest."""
+
+    #: The result, if it is violated or unknown.
+    failure: Result | None = None
+    #: Whether some run stays busy forever.
+    is_endless: bool = False
+
+
+def decide_stuck_states(
+    check: CheckContext, variant: JobVariant, report: Report, readings: Sequence[StatedReading]
+) -> tuple[Report, list[Result]]:
+    """Return the report with what follows for its own results, and a result for each reading.
+
+    Raises `Mistakes`.
+    """
+    names = tuple(stated.subject for stated in readings)
+    variant = replace(variant, properties=names)
+    # Lowering the variant is worth its cost only if that changes what the states record.
+    system = variant.system if report.system.observers else report.system
+    growing = report.shortcut.unbounded if report.shortcut else frozenset()
+    is_optional = all(is_accepted(report.job, stated) for stated in readings)
+    work = schedule.ACCEPTED_STUCK_WORK if is_optional else math.inf
+    question = StuckQuestion(variant.program, system, names, report.statistics, growing, work)
+    answers = _recall_or_search(check, report, question)
+
+    results = []
+    retrying = []
+    for stated in readings:
+        name = stated.subject
+        at_rest = find_named_result(report, name)
+        failure, is_endless = answers[name]
+        if failure and failure.verdict is Verdict.VIOLATED and failure.steps is None:
+            failure = replace(failure, hint=f"if it need not stay true, write `{stated.statement}`")
+        results.append(failure or at_rest)
+        if failure is None and (is_endless or _never_rests(at_rest)):
+            retrying.append(name)
+        if failure is None or failure.verdict is Verdict.VIOLATED:
+            report = _revise_vacuity(check, variant, report, at_rest)
+    if retrying:
+        text = f"{', '.join(retrying)}: never stuck; retries are assumed to succeed in the end"
+        report = replace(report, notes=(*report.notes, Caveat(CaveatKind.ASSUMPTION, text)))
+    return report, results
+
+
+def _recall_or_search(
+    check: CheckContext, report: Report, question: StuckQuestion
+) -> dict[str, _Answer]:
+    """Return the answers from the cache, or search for them. Only proofs are cached."""
+    if check.cache is None:
+        return _search(check, report, question)
+    from dsmc.checker.cache.key import key_of
+
+    options = check.options
+    settings = (options.engine, options.reductions, options.limits.states)
+    key = key_of("stuck states", question.program, question.names, settings)
+    match check.cache.answers.get(key):
+        case {"endless": list(endless)}:
+            return {name: _Answer(is_endless=name in endless) for name in question.names}
+
+    answers = _search(check, report, question)
+    if not any(answer.failure for answer in answers.values()):
+        endless = [name for name, answer in answers.items() if answer.is_endless]
+        check.cache.answers.put(key, {"endless": endless})
+    return answers
+
+
+def _search(check: CheckContext, report: Report, question: StuckQuestion) -> dict[str, _Answer]:
+    answers = {}
+    for name, answer in find_stuck_states(check, question, list_holding).items():
+        failure = _judge(check, find_named_result(report, name), answer)
+        answers[name] = _Answer(failure, answer.is_endless)
+    return answers
+
+
+def _judge(check: CheckContext, at_rest: Result, answer: StuckAnswer) -> Result | None:
+    """Return the result of the reading of a property that holds `at_rest`, unless that holds too."""
+    if found := answer.counterexample:
+        evidence = found.collect_evidence(check.options)
+        (violation,) = build_results(evidence.conclude([found.number]), evidence)
+        return violation
+    if answer.doubt:
+        if answer.failing_loop:
+            check.runner.add_warning(_warn_of_loop(at_rest, answer))
+        return Result(at_rest.prop, Verdict.UNKNOWN, note=answer.doubt)
+    if answer.unsettled_loop:
+        note = (
+            f"the condition keeps turning false while a run repeats {_list(answer.unsettled_loop)}"
+        )
+        return judge_unsettled(at_rest.prop, note)
+    return None
+
+
+def _warn_of_loop(at_rest: Result, answer: StuckAnswer) -> Diagnostic:
+    """Point to the loop that keeps a reading unknown."""
+    message = f"`{at_rest.name}` does not judge a run that never comes to rest"
+    label = f"the run repeats {_list(answer.failing_loop)}, and may be stuck: {answer.doubt}"
+    is_limited = cause_of(answer.doubt) in RESUMABLE
+    advice = "raise the limit, or bound what repeats" if is_limited else "bound what repeats"
+    return Diagnostic("D830", message, at_rest.prop.span, label, advice)
+
+
+def _list(titles: Sequence[str]) -> str:
+    """Join the first few distinct titles of steps, as in "`a`, `b`, `c` and 2 more"."""
+    distinct = list(dict.fromkeys(titles))
+    text = ", ".join(f"`{title}`" for title in distinct[:_STEPS_SHOWN])
+    if len(distinct) > _STEPS_SHOWN:
+        text += f" and {len(distinct) - _STEPS_SHOWN} more"
+    return text
+
+
+def _never_rests(result: Result) -> bool:
+    """Return whether a property holds vacuously because no run comes to rest after its events."""
+    return result.vacuity is not None and result.vacuity.never_rests
+
+
+def _revise_vacuity(
+    check: CheckContext, variant: JobVariant, report: Report, at_rest: Result
+) -> Report:
+    """Correct the vacuity of a property, now that the runs which never come to rest are judged too."""
+    is_guarantee = any(at_rest.name in promise.list_names() for promise in variant.program.promises)
+    if at_rest.vacuity_doubt and not (is_guarantee or has_premise(at_rest.prop)):
+        # The only doubt was whether some run comes to rest.
+        return replace_vacuity(report, [replace(at_rest, vacuity_doubt="")])
+    if not _never_rests(at_rest):
+        return report
+
+    def restate(program: Program) -> Program:
+        program = variant.rewrite(program) if variant.rewrite else program
+        return restate_progress(ProgressForm.NEVER_STUCK, program)
+
+    guarantees = [replace(p, progress=ProgressForm.NEVER_STUCK) for p in variant.guarantees]
+    stricter = JobVariant(variant.job, (at_rest.name,), tuple(guarantees), restate)
+    compiled = ProgramVariant.compile(stricter, add_vacuous_guarantees)
+    restated = find_named_result(run_nested(check, compiled, CheckPurpose.VACUITY), at_rest.name)
+    if restated.verdict is Verdict.UNKNOWN:
+        return report
+    revised = replace(at_rest, vacuity=restated.vacuity, vacuity_doubt=restated.vacuity_doubt)
+    return replace_vacuity(report, [revised])
