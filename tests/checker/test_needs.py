@@ -10,6 +10,7 @@ import click
 import pytest
 from click.testing import CliRunner
 
+from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.nested import purposes
@@ -100,7 +101,8 @@ def test_a_fault_that_is_needed() -> None:
         " agreement holds without restarts"
     )
     (step,) = (s.number for s in trace.steps if s.fault)
-    assert trace.needs == (Need("restart", (step,), 0, "holds", told),)
+    (need,) = trace.needs
+    assert replace(need, restriction="") == Need("restart", (step,), 0, "holds", told)
     for ending in ("txt", "json"):
         assert "agreement holds without restarts" in RENDERERS[ending](trace)
     trigger = f"trigger in step {step}: without restarts, agreement would hold"

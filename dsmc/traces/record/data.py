@@ -92,8 +92,6 @@ class Message(Frozen):
     replayed: bool = False
     #: Its text since a later remote call took its number; empty if none did.
     renumbered: str = ""
-    #: Always empty; earlier releases have this field.
-    renumbered_label: str = ""
 
     @property
     def forgery(self) -> str:
@@ -256,8 +254,6 @@ class StepCode(Frozen):
     is_summary: bool = False
     #: The effects that its title states.
     stated: tuple[str, ...] = ()
-    #: Always empty; earlier releases have this field.
-    code: str = ""
 
 
 class StepEvents(Frozen):
@@ -288,8 +284,6 @@ class StepFaults(Frozen):
     interrupted_in: str = ""
     #: Of an interrupted step: the volatile variables that it assigns before the crash resets them.
     erases: tuple[str, ...] = ()
-    #: Always empty; earlier releases have this field.
-    prevents: tuple[str, ...] = ()
     #: Of a crash with torn writes: each unsynced value, and what the disk has in its place.
     #: Of another interrupted step: the same for its own writes that are lost, and are read later.
     unsynced: tuple[Change, ...] = ()
@@ -384,24 +378,13 @@ class Need(Frozen):
     most: int
     verdict: str
     text: str
-    #: The part of `text` that says what is left out: `without crashes`. Results of earlier releases
-    #: lack it, so it takes no part in equality.
+    #: The part of `text` that says what is left out: `without crashes`.
     restriction: str = ""
 
     @property
     def claim(self) -> str:
         """The first half of `text`, without the search that has shown it: `needs: a crash`."""
         return self.text.partition("; ")[0]
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, Need) and self._key(self)[:-1] == self._key(other)[:-1]
-
-    def __hash__(self) -> int:
-        return hash(self.text)
-
-
-#: Says that the model allows faults, but that the run has none.
-NO_FAULT = Need("", (), 0, "violated", "needs no fault")
 
 
 class Dependency(Frozen):
