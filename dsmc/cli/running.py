@@ -163,7 +163,10 @@ def _drop_traces(found: A) -> A:
 class _Asked(Generic[A]):
     """Runs the work on files and models. A diagnostic that several models share is printed once."""
 
-    def __init__(self, reporter: Reporter[A], *, warns_early: bool = True) -> None:
+    def __init__(
+        self, reporter: Reporter[A], properties: Sequence[str] = (), *, warns_early: bool = True
+    ) -> None:
+        self._properties = properties
         self._reporter = reporter
         self._warns_early = warns_early
         self._known: set[Diagnostic] = set()
@@ -206,7 +209,7 @@ class _Asked(Generic[A]):
         limits = Limits(seconds=params.get("max_time"), memory=params.get("max_memory"))
 
         def analyse() -> tuple[A, Basis]:
-            early = find_early_warnings(job, limits) if self._warns_early else ()
+            early = find_early_warnings(job, limits, self._properties) if self._warns_early else ()
             self._warn(early)
             found = ask(job)
             basis = base(found)
@@ -292,7 +295,7 @@ def run(
     from dsmc.cli.process.progress import check_and_announce
     from dsmc.reports.basis import get_basis
 
-    asked = _Asked(reporter)
+    asked = _Asked(reporter, options.properties)
     folder = get_scenario_folder()
     reports: list[Report] = []
 

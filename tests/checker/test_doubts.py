@@ -97,6 +97,14 @@ def test_a_counterexample_is_kept_but_nothing_holds_beside_it(run_dsmc, spec):
     assert "error[D880]" in result.stderr
 
 
+@pytest.mark.parametrize(("selected", "exit_code"), [("small", 0), ("atomicity", 2)])
+def test_a_doubt_about_a_guarantee_counts_only_if_that_is_selected(
+    run_dsmc, spec, selected, exit_code
+):
+    path = spec(CODES["D868"].wrong + "\ninvariant small { Store.rows[2] == 0 }")
+    assert run_dsmc("check", path, "-p", selected).exit_code == exit_code
+
+
 def test_the_cache_keeps_no_acceptance(spec, tmp_path):
     cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
     text = CODES["D881"].wrong + "\nfaults { crash A at most 1 when self.last == 0 }"

@@ -75,7 +75,6 @@ UPGRADES = {
     ],
     "release_2e621c92": [
         "sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm",
-        "sed -i.old 's/acid(tx)/acid(tx, [s: s.balance for s in Shard])/' commit.dsm",
         "sed -i.old 's/orders.begin/s[self].begin; &/; s/end(true/&, {charge}/' charge.dsm",
     ],
 }

@@ -3,6 +3,7 @@
 Releases up to 0.13.0 took a thread with a duration to be punctual, and let no disk tear. To keep that
 meaning, a spec now says `punctual` and `without torn writes`. Those releases saved its work under the hash
 of the text without these words. That hash is only ever read: the same text now means something else.
+`separately` and the `[self]` of a delivery are new too, and state what a spec meant without them.
 
 Other upgrade steps cannot be undone in this way. After them, states are loaded if the system is the same.
 """
@@ -18,7 +19,9 @@ from dsmc.checker.options import Options
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 
-_ADDED_WORDS = re.compile(r"(?<!\bnot )\bpunctual | without torn writes\b")
+_ADDED_WORDS = re.compile(
+    r"(?<!\bnot )\bpunctual | without torn writes\b| separately\b| \[ self \](?= \. deliver\b)"
+)
 #: The corrections that came with the new defaults.
 _NEW_DEFAULTS = frozenset({"inferred-punctuality", "untorn-disk"})
 

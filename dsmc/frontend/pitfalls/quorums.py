@@ -225,7 +225,9 @@ def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterato
             )
             likely = restarts or _recurs(code, quorum)
             safe_form = partial(replace, messages=messages)
-            yield Suspect(warning, Repeat(quorum.span), safe_form, likely=likely)
+            yield Suspect(
+                warning, Repeat(quorum.span), safe_form, concerns_progress=True, likely=likely
+            )
 
 
 def _recurs(code: RoleCode, quorum: _Quorum) -> bool:
