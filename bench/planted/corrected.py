@@ -510,9 +510,9 @@ CORRECTED = {
             "if True:",
         ),
     ),
-    "0.13.0: a standby that is named a server is a client": Fault(
-        "frontend/test_declared_servers.py::test_a_named_server_is_cut_off",
-        Edit("frontend.lower.topology", "|= program.declared_servers.named", "|= set()"),
+    "0.13.0: the role of a standby is guessed": Fault(
+        "frontend/test_declared_servers.py::test_a_role_without_operations_is_not_taken_for_a_client",
+        Skip("frontend.lower.topology", "_Roles.list_unclear_sends", "[]"),
     ),
     "0.13.0: a check with a checkpoint does not start again": Fault(
         "checker/test_endless_checkpoints.py::test_a_check_with_a_checkpoint_starts_again",
