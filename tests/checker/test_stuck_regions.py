@@ -6,8 +6,11 @@ from dsmc import Limits, Options, check, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.defects import STRICT
 from dsmc.checker.api import compile_job, program_of
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.stuck import region_graphs
 from dsmc.checker.strategies.stuck.compiled_regions import CompiledRegions
+from dsmc.checker.strategies.stuck.driver import Driver
 from dsmc.checker.strategies.stuck.methods import StuckQuestion
 from dsmc.checker.strategies.stuck.regions import NearestRegions, RegionGraph
 from dsmc.engine.doubts import ReductionError
@@ -29,6 +32,17 @@ timeout wait when due > 0 and not is_sent { is_slow := true }
 timeout post when is_slow { is_slow := false; is_sent := true }
 timeout retry when is_sent and due > 0 { is_slow := true; is_sent := false }
 timeout pay when is_sent and due >= 500 { due := 0 }""")
+REPAIRED_ROWS = """const MAX = 1_000_000_000
+history tx: transactions<0..0, 0..MAX> = 0
+role Server {
+  stable rows: map<0..0, 0..MAX> = [k: 0 for k in 0..0]
+  var is_damaged: bool = false
+  on start { tx.begin; tx.write(0, 1); rows[0] := 1; tx.commit }
+  action damage(n in 1..MAX) when not is_damaged and rows[0] == 1 { rows[0] := n; is_damaged := true }
+  timeout repair when rows[0] > 1 { rows[0] := 1 }
+}
+guarantee durability(tx, Server.rows) never stuck
+"""
 #: Its graph has over a thousand symbolic states.
 SLOW_PAYMENT = """var ticks: map<1..2, 0..39>
 timeout tick(n in 1..2) when due > 0 { ticks[n] := (ticks[n] + 1) mod 40 }
@@ -121,6 +135,26 @@ def test_the_counterexample_has_the_least_stuck_amount(job):
     code, _ = DEBTS["one amount is refused"]
     result = check(job(write_debt(code)), Options(threads=1)).result("settles")
     assert "777" in result.trace.steps[1].title
+
+
+@pytest.mark.parametrize("method", [RegionGraph(), CompiledRegions()], ids=["python", "c"])
+def test_wide_rows_that_no_event_has_reported_are_judged(job, method):
+    assert list(run_alone(method, job(REPAIRED_ROWS), IN_C).values()) == ["holds"]
+    stuck = REPAIRED_ROWS.replace("rows[0] > 1", "rows[0] > 1 and rows[0] != 4242")
+    verdicts = run_alone(method, job(stuck), IN_C)
+    assert list(verdicts.values()) == (["violated"] if method.is_general else [])
+
+
+def test_a_goal_that_cannot_be_evaluated_is_named(job):
+    code = "var seen: map<0..999, bool>\ntimeout pay when due > 0 { seen[0] := true }"
+    text = write_debt(code + BLINK).replace(
+        "Shop.due == 0 }", "not Shop.seen[Shop.due mod 999 + 1] }"
+    )
+    keyed = job(text)
+    question = StuckQuestion(program_of(keyed), compile_job(keyed), ("settles",))
+    driver = Driver(CheckContext(keyed, IN_PYTHON, Runner(IN_PYTHON.limits)), question)
+    driver.apply(RegionGraph())
+    assert "the symbolic engine cannot handle" in driver.answers["settles"].doubt
 
 
 def test_a_range_error_leaves_no_proof(job):

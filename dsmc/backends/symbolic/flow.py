@@ -16,7 +16,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, list_conditions, looked_at
 from dsmc.ir.ops import Op
-from dsmc.ir.system import Quiescent, System
+from dsmc.ir.system import System
 from dsmc.ir.width import has_wide_integer, is_wide_domain
 
 _COUNTS = (Op.LEN, Op.BAG_LEN, Op.COUNT, Op.MAJORITY)
@@ -42,9 +42,8 @@ class Flow:
         self.variables: set[str] = set()
         self.observers: set[str] = set()
         blocks = [system.init, *map(make_block, system.actions)]
-        # A guarantee may pass the rows of a quiescent state to its observer.
-        at_rest = [prop.expr for prop in system.properties if isinstance(prop, Quiescent)]
-        blocks += [(s.Require(e),) for e in at_rest if _list_events(e)]
+        # A guarantee may pass the rows of a state to its observer, also once it is restated as another kind.
+        blocks += [(s.Require(e),) for e in list_conditions(system) if _list_events(e)]
 
         while True:
             before = (len(self.variables), self.termless)

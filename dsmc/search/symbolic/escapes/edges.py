@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from dsmc.backends.symbolic.machine import SymbolicMachine
-from dsmc.backends.symbolic.paths import Condition, Path
+from dsmc.backends.symbolic.machine import SymbolicMachine, describe_unsupported
+from dsmc.backends.symbolic.paths import Condition, Path, UnsupportedError
 from dsmc.base.limits import polled
 from dsmc.base.work import add_work
 from dsmc.engine.progress import SYMBOLIC_TRANSITION
@@ -51,6 +51,8 @@ class WorkEdges:
         self._edges: dict[Place, list[Edge]] = {}
         #: The states that have a path with a range error, or one that the engine could not follow.
         self._incomplete: set[Place] = set()
+        #: For each goal that could not be evaluated for some values, the first operation that was in the way.
+        self.obstacles: dict[x.Expr, str] = {}
 
     def list_from(self, place: Place) -> list[Edge]:
         """Return the edges from a state."""
@@ -89,6 +91,9 @@ class WorkEdges:
         test = self.machine.compile_test(goal)
         for place in polled(places):
             paths = test(self.store.load(*place), place.region.condition)
+            for path in paths:
+                if isinstance(path.result, UnsupportedError):
+                    self.obstacles.setdefault(goal, describe_unsupported(path.result, goal.span))
             true_paths = [path for path in paths if _is_true(path)]
             if paths and len(true_paths) == len(paths):
                 yield place
