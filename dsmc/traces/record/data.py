@@ -387,6 +387,10 @@ class Need(Frozen):
         return self.text.partition("; ")[0]
 
 
+#: Says that the model allows faults, but that the run has none.
+NO_FAULT = Need("", (), 0, "violated", "needs no fault")
+
+
 class Dependency(Frozen):
     """An edge between transactions: `kind` is `ww`, `wr`, `rw`, …; `key` is empty if it has none.
 
