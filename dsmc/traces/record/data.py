@@ -342,7 +342,7 @@ class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, Ste
         "labels", "crashed", "restarted", "cut", "error", "said", "silent", "incidental", "recovered",
         "emits", "abstract", "stated", "is_interrupted", "interrupted_in", "reads", "cited",
         "is_merged", "thread", "starts_thread", "operations", "branches", "is_branch", "is_summary",
-        "code", "prevents", "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
+        "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
         "sources", "distance", "distances", "absences", "is_server_step", "unsynced", "deciding",
         "repeated_writes",
     )  # fmt: skip
