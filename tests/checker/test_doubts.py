@@ -8,6 +8,7 @@ import dsmc
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.diagnostics.severity import SEVERITIES, Severity
 from dsmc.checker.cache.store import Cache, Store
+from tests.support.spec_files import list_diagnostics
 
 pytest_plugins = ["pytester"]
 
@@ -81,7 +82,7 @@ def test_pytest_fails(pytester):
     result.stdout.fnmatch_lines(["*error[[]D880[]]*"])
 
 
-@pytest.mark.parametrize("code", ["D806", "D811", "D880", "D881", "D885"])
+@pytest.mark.parametrize("code", ["D806", "D811", "D865", "D880", "D881", "D885"])
 def test_python_raises(spec, code):
     with pytest.raises(dsmc.SpecError) as caught:
         check(spec(CODES[code].wrong))
@@ -103,6 +104,24 @@ def test_a_doubt_about_a_guarantee_counts_only_if_that_is_selected(
 ):
     path = spec(CODES["D868"].wrong + "\ninvariant small { Store.rows[2] == 0 }")
     assert run_dsmc("check", path, "-p", selected).exit_code == exit_code
+
+
+@pytest.mark.parametrize(("crash", "codes"), [("", []), ("between steps", ["D865"])])
+def test_a_search_clears_writes_that_a_recovery_ignores(spec, crash, codes):
+    text = f"""history tx: transactions<1..2, 0..1> = 0
+    role Store {{
+      stable staged: map<1..2, 0..1>
+      stable rows: map<1..2, 0..1>
+      on start {{
+        tx.begin
+        for k in 1..2 {{ atomic {{ tx.write(k, 1); staged[k] := 1 }} }}
+        atomic {{ rows := staged; tx.commit }}
+      }}
+      on restart {{ tx.recover(rows) }}
+    }}
+    faults {{ restart Store at most 1 {crash} }}
+    guarantee atomicity(tx)"""
+    assert [diagnostic.code for diagnostic in list_diagnostics(spec(text))] == codes
 
 
 def test_the_cache_keeps_no_acceptance(spec, tmp_path):

@@ -15,7 +15,7 @@ from dsmc.frontend.pitfalls.suspect import Condition, Suspect
 from dsmc.frontend.pitfalls.values import UNDEFINED, list_values
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import certain
-from dsmc.ir.system import NoDeadlock, Quiescent, Temporal
+from dsmc.ir.system import NoDeadlock, Property, Quiescent, Temporal
 from dsmc.ir.temporal import Now, conditions
 
 
@@ -31,6 +31,11 @@ def checks_progress(program: Program) -> bool:
     terminal = any(isinstance(p, Quiescent | NoDeadlock) for p in program.properties)
     quiescent = any(has_quiescent_part(program, promise) for promise in program.promises)
     return terminal or quiescent or checks_liveness(program)
+
+
+def is_about_progress(prop: Property) -> bool:
+    """Can a step that never happens violate this property?"""
+    return isinstance(prop, Quiescent | NoDeadlock | Temporal)
 
 
 def check_first_state(program: Program) -> Iterator[Diagnostic]:

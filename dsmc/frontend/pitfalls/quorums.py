@@ -21,7 +21,7 @@ from dsmc.base.frozen import replace
 from dsmc.frontend.lower.patterns import accepts, wildcard
 from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.faults import list_restarting
-from dsmc.frontend.pitfalls.liveness import checks_progress
+from dsmc.frontend.pitfalls.liveness import checks_progress, is_about_progress
 from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
 from dsmc.frontend.pitfalls.traffic import advances, estimate_runs, list_arms, list_receives
 from dsmc.frontend.pitfalls.values import may_hold
@@ -226,7 +226,7 @@ def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterato
             likely = restarts or _recurs(code, quorum)
             safe_form = partial(replace, messages=messages)
             yield Suspect(
-                warning, Repeat(quorum.span), safe_form, concerns_progress=True, likely=likely
+                warning, Repeat(quorum.span), safe_form, may_affect=is_about_progress, likely=likely
             )
 
 

@@ -13,6 +13,7 @@ from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.ir.expr import Expr
 from dsmc.ir.protocol import Program
+from dsmc.ir.system import Property
 
 
 class Condition(Frozen):
@@ -51,8 +52,8 @@ class Suspect(Frozen):
     safe_form: Callable[[Program], Program] | None = None
     #: The safe form differs without faults too, so only a counterexample with a fault counts.
     needs_fault: bool = False
-    #: The safe form only keeps steps from happening, so it is compared only on properties of progress.
-    concerns_progress: bool = False
+    #: Selects the properties that the pitfall can affect, on which the two forms are compared.
+    may_affect: Callable[[Property], bool] | None = None
     #: Some runs have no safe form and end in a range error there, so only the others count.
     skips_errors: bool = False
     #: Whether the static estimate is enough for an editor, and where the safe form cannot be compared.
