@@ -131,10 +131,10 @@ def test_a_wrong_outcome_is_rejected(lowered, arguments):
         lowered(write_run(f".end({arguments})"))
 
 
-def test_the_warning_about_two_sagas_precedes_the_trace(run_dsmc, spec):
+def test_the_error_about_two_sagas_precedes_the_trace(run_dsmc, spec):
     path = spec("""history s: saga<1..1>
         role Shop { process buy { s[self].begin; s[self].step(1) }; process sweep { s.end } }
         guarantee all_or_compensated(s)""")
     output = run_dsmc("check", path).output
-    assert output.startswith("warning[D852]")
-    assert output.count("warning[D852]") == 1
+    assert output.startswith("error[D852]")
+    assert output.count("error[D852]") == 1
