@@ -32,6 +32,7 @@ class Known(Frozen):
     name: str
     kind: Kind
     meaning: str
+    declaration: Declaration
     others: tuple[str, ...] = ()
 
     @property
@@ -58,8 +59,8 @@ _KINDS = {
 def _describe(one: Declaration) -> Known:
     kind, meaning = _KINDS[one.family], f"{one.meaning} ({one.source})"
     if kind is Kind.ANOMALY:
-        return Known(_NO + one.name, kind, meaning, (one.name, *one.synonyms))
-    return Known(one.name, kind, meaning, one.synonyms)
+        return Known(_NO + one.name, kind, meaning, one, (one.name, *one.synonyms))
+    return Known(one.name, kind, meaning, one, one.synonyms)
 
 
 _RECORDED = (Subject.OPERATIONS, Subject.TRANSACTIONS)
@@ -78,7 +79,7 @@ def _describe_for_events(declaration: Declaration) -> Known:
         meaning += (
             f". The name may end in {', '.join(f'_{word}' for word in declaration.modifiers)}"
         )
-    return Known(name, Kind[declaration.subject.name], meaning)
+    return Known(name, Kind[declaration.subject.name], meaning, declaration)
 
 
 KNOWN_OF_EVENTS = tuple(

@@ -15,7 +15,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce
 from dsmc.histories import check
 from dsmc.histories.budget import LIMITS, Budget, run_limited
-from dsmc.histories.declarations.operations import REAL_TIME_MODELS
+from dsmc.histories.declarations.transactions import ANY_READ
+from dsmc.histories.events.findings import EventFinding
 from dsmc.histories.events.judging import RecordedEvents, make_assumptions
 from dsmc.histories.events.model import METHODS, Assumptions, Events
 from dsmc.histories.findings import Finding, Weaker
@@ -44,6 +45,7 @@ from dsmc.histories.model import Operations, Status, Transactions
 from dsmc.histories.naming.recorded import explain_operations, explain_transactions
 from dsmc.histories.objects import Specification
 from dsmc.histories.recording_hints import advise_on_operations, advise_on_transactions
+from dsmc.histories.vacuity import explain_vacuity, observe_operations, observe_transactions
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
 _OPTIONS = _OBJECT, _INITIAL, _KEYED = "--object", "--initial", "--keyed"
@@ -67,18 +69,21 @@ def decide(
     nodes: Sequence[str | int] = (),
     skew: float = 0.0,
     complete: bool = False,
+    partial: bool = False,
+    excuses: Sequence[str] = (),
 ) -> Verdict:
     """Check a guarantee of transactions or of events, as `dsmc history check` does.
 
-    `budget` and `skew` are in seconds, and the keywords are the command's options for events. Raises
-    `Mistakes` if the name is unknown, or if the verdict depends on which of a file's conflicting event
-    orders is right.
+    `budget` and `skew` are in seconds, and the keywords are the command's options for events. If a
+    stricter reading does not hold, its verdict is returned. Raises `Mistakes` if the name is unknown, or
+    if the verdict depends on which of a file's conflicting event orders is right.
     """
-    assumptions = make_assumptions(steps=steps, nodes=nodes, skew=skew, complete=complete)
+    assumptions = make_assumptions(
+        steps=steps, nodes=nodes, skew=skew, complete=complete, partial=partial, excuses=excuses
+    )
     if isinstance(history, Events) and level != ALL:
         recorded = RecordedEvents(history, assumptions)
-        (guarantee,) = recorded.select(level)
-        return recorded.judge(guarantee, budget).verdict
+        return _choose_verdict(list(recorded.judge(recorded.select([level]), budget)))
 
     named(level)  # rejects `all` too, which has no single verdict
     assert isinstance(history, Transactions)
@@ -95,6 +100,16 @@ def decide(
     # The workload's name makes `causal` mean the isolation level.
     (finding,) = Recorded(path, object="rw_register", record=record).judged(level, budget)
     return finding.verdict
+
+
+def _choose_verdict(findings: Sequence[EventFinding]) -> Verdict:
+    """Return the worst verdict among a guarantee and its readings."""
+    for finding in findings:
+        if isinstance(finding.verdict, Violated):
+            note = f"It violates {finding.guarantee}, a stricter reading of {finding.reading_of}."
+            return _add_sentences(finding.verdict, [note] if finding.reading_of else [])
+    undecided = (finding.verdict for finding in findings if isinstance(finding.verdict, Undecided))
+    return next(undecided, Holds())
 
 
 def _add_sentences(verdict: Violated, sentences: Iterable[str]) -> Violated:
@@ -229,10 +244,14 @@ class Recorded:
             order: {one.guarantee: one for one in other.judged(word, seconds)}
             for order, other in self._alternatives.items()
         }
-        is_vacuous = not self.has_success(word) and not self._is_trivially_linearizable(word)
+        has_success = self.has_success(word)
         for finding in self._check(word, seconds):
-            if is_vacuous:
+            if not has_success:
                 finding = Finding(finding.guarantee, _NOTHING_SUCCEEDED)
+            elif isinstance(finding.verdict, Holds) and (
+                why := self._explain_vacuity(finding, word)
+            ):
+                finding = Finding(finding.guarantee, Undecided(why))
             for order, findings in others.items():
                 finding = self._reconcile(finding, findings[finding.guarantee], order)
             yield self._explain(finding, word, seconds)
@@ -266,11 +285,17 @@ class Recorded:
                 return _add_sentences(verdict, suggest())
         return verdict
 
-    def _is_trivially_linearizable(self, word: str) -> bool:
-        """As in Knossos, a history whose operations all definitely failed is linearizable."""
-        if normalise(word) not in REAL_TIME_MODELS:
-            return False
-        return {one.status for one in self.operations.operations} == {Status.FAIL}
+    def _explain_vacuity(self, finding: Finding, word: str) -> str:
+        """Return why a guarantee has nothing to judge. `all` asks that only of the ones that it decides."""
+        name = finding.by if word == ALL and finding.by else finding.guarantee
+        is_of_transactions = self.are_asked(word)
+        known = next(known for known in named(name) if known.of_transactions == is_of_transactions)
+        declaration = known.declaration
+        if not is_of_transactions:
+            return explain_vacuity(declaration.needs, partial(observe_operations, self.operations))
+        # Unlike a spec, a recording shows the order of writes only through reads.
+        needs = (*declaration.needs, ANY_READ)
+        return explain_vacuity(needs, partial(observe_transactions, self.transactions))
 
     def has_success(self, word: str) -> bool:
         """Whether any operation, or any nonempty transaction, succeeded."""

@@ -15,7 +15,7 @@ from dsmc.histories.observing.sagas import SagaEffects
 from tests.support import event_definitions as definitions
 from tests.support.common import is_many_profile
 from tests.support.event_definitions import Event
-from tests.support.recordings import judge_rows, list_orders, make_row
+from tests.support.recordings import judge_definition, list_orders, make_row
 
 ROUNDS = 3_000 if is_many_profile() else 100
 STEPS = ("a", "b")
@@ -63,15 +63,24 @@ def accepts_saga(order, guarantee, is_complete):
     return not is_complete or observer.step(state, HistoryEvent("rest", (None, 0))) is not VIOLATED
 
 
-def judge_saga_in_every_order(rows, guarantee, skew, is_complete):
+def in_time_order(rows, skew):
     def precedes(one, other):
         if rows[one]["session"] == rows[other]["session"]:
             return one < other
         return rows[one].get("time", math.inf) + skew < rows[other].get("time", -math.inf)
 
+    return precedes
+
+
+def judge_saga_in_every_order(rows, guarantee, skew, is_complete):
+    precedes = in_time_order(rows, skew)
     results = {accepts_saga(order, guarantee, is_complete) for order in list_orders(rows, precedes)}
     if True not in results:
         return "violated"
+    claims_success = any(row["f"] == "end" and row.get("arg") is True for row in rows)
+    performed = {row["arg"] for row in rows if row["f"] == "step"}
+    if claims_success and performed != set(STEPS) and guarantee != "exactly_once":
+        return "unknown"
     has_times = skew < math.inf and all("time" in row for row in rows)
     return "holds" if has_times or False not in results else "unknown"
 
@@ -86,12 +95,12 @@ def test_sagas(guarantee, monkeypatch):
         is_complete = rng.random() < 0.5
         expected = judge_saga_in_every_order(rows, guarantee, skew, is_complete)
         assumptions = {"steps": STEPS, "skew": skew, "complete": is_complete}
-        assert judge_rows(rows, guarantee, **assumptions) == expected, (rows, assumptions)
+        assert judge_definition(rows, guarantee, **assumptions) == expected, (rows, assumptions)
         seen[expected] += 1
 
         with monkeypatch.context() as patch:
             patch.setattr(sagas, "MAX_STATES", 1)
-            assert judge_rows(rows, guarantee, **assumptions) in (expected, "unknown"), rows
+            assert judge_definition(rows, guarantee, **assumptions) in (expected, "unknown"), rows
     assert len(seen) == 3
 
 
@@ -166,8 +175,62 @@ def test_commits(guarantee):
                 is_safe_throughout(order, definitions.is_safe_commit, *arguments)
                 for order in orders
             )
-        found = judge_rows(to_rows(history, rng), guarantee.name, nodes=named, complete=True)
+        found = judge_definition(to_rows(history, rng), guarantee.name, nodes=named, complete=True)
         assert found == ("holds" if holds else "violated"), (history, voters)
+        seen[found] += 1
+    assert len(seen) == 2
+
+
+def add_times(history, rng):
+    """Return lines whose times are close or equal, and increase within each node."""
+    times = sorted(rng.randrange(6) for _ in history)
+    return [
+        make_row(
+            event.node,
+            event.name,
+            event.value,
+            time,
+            "x" if rng.random() < 0.5 or event.name != "fault" else None,
+        )
+        for event, time in zip(history, times, strict=True)
+    ]
+
+
+def judge_in_time(history, rows, skew, *arguments):
+    orders = list_orders(history, in_time_order(rows, skew))
+    return "holds" if any(is_safe_throughout(order, *arguments) for order in orders) else "violated"
+
+
+@pytest.mark.parametrize("variant", ["ac2", "ac3"])
+def test_commits_with_times(variant):
+    rng = random.Random(variant)
+    seen = Counter()
+    for _ in range(2 * ROUNDS):
+        history = [Event("vote", node, rng.random() < 0.9) for node in "pq"]
+        history += [Event("decide", node, variant == "ac2") for node in rng.sample("cpq", 2)]
+        history.append(rng.choice((Event("fault", rng.choice("cop")), Event("vote", "p", False))))
+        rng.shuffle(history)
+        rows, skew = add_times(history, rng), rng.randrange(3)
+        arguments = (definitions.is_safe_commit, ["p", "q"], "atomic_commit", [variant])
+        found = judge_definition(rows, f"atomic_commit_{variant}", nodes=["p", "q"], skew=skew)
+        assert found == judge_in_time(history, rows, skew, *arguments), (rows, skew)
+        seen[found] += 1
+    assert len(seen) == 2
+
+
+def test_broadcasts_with_times():
+    rng = random.Random(1)
+    seen = Counter()
+    for _ in range(2 * ROUNDS):
+        history = [Event("send", rng.choice("pqr"), message) for message in range(3)]
+        for message in range(3):
+            history.insert(
+                rng.randint(1, len(history)), Event("deliver", rng.choice("pqr"), message)
+            )
+        rows, skew = add_times(history, rng), rng.randrange(3)
+        arguments = (definitions.is_safe_broadcast, "pqr", "no_creation", ())
+        found = judge_definition(rows, "no_creation", skew=skew)
+        assert found == judge_in_time(history, rows, skew, *arguments), (rows, skew)
         seen[found] += 1
     assert len(seen) == 2
 
@@ -218,7 +281,9 @@ def test_broadcasts(guarantee):
         holds = is_safe_throughout(defined, definitions.is_safe_broadcast, *arguments)
         if guarantee.declaration.progress:
             holds = holds and definitions.is_complete_broadcast(defined, *arguments)
-        found = judge_rows(to_rows(history, rng), guarantee.name, nodes=list("pqr"), complete=True)
+        found = judge_definition(
+            to_rows(history, rng), guarantee.name, nodes=list("pqr"), complete=True
+        )
         assert found == ("holds" if holds else "violated"), history
         seen[found] += 1
     assert len(seen) == 2
@@ -236,8 +301,8 @@ def test_deliveries_that_may_precede_their_sends():
             for order in list_orders(history, in_node_order(history))
         )
         rows = to_rows(history, rng)
-        assert judge_rows(rows, "no_creation") == ("holds" if holds else "violated"), history
+        assert judge_definition(rows, "no_creation") == ("holds" if holds else "violated"), history
         for guarantee in ("fifo_order", "causal_order", "uniform_total_order_global"):
-            assert judge_rows(rows, guarantee) != "unknown"
+            assert judge_definition(rows, guarantee) != "unknown"
         seen[holds] += 1
     assert len(seen) == 2

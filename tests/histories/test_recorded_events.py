@@ -138,24 +138,119 @@ def test_an_unknown_order_is_explained(check):
 
 def test_what_is_required_at_rest_needs_a_complete_recording(check):
     assert "unfinished sagas: x" in check(UNFINISHED).stdout
-    assert check(UNFINISHED).exit_code == 0
+    assert check(UNFINISHED).exit_code == 3
+    assert check(UNFINISHED, "--partial").exit_code == 0
     assert check(UNFINISHED, "--complete").exit_code == 1
 
     assert "unfinished groups: x" in check(LOST).stdout
-    assert check(LOST).exit_code == 0
-    assert judge_rows(LOST, "reliable") == "unknown"
+    assert check(LOST).exit_code == 3
+    assert check(LOST, "--partial").exit_code == 0
+    assert judge_rows(LOST, "reliable") == judge_rows(LOST, "reliable", partial=True) == "unknown"
     assert judge_rows(LOST, "reliable", complete=True) == "violated"
     assert "unfinished transactions: x" in check([VOTE], "-g", "atomicity").stdout
 
 
-def test_a_stated_success_may_skip_a_step_as_in_a_spec(check):
+def test_a_success_that_skips_a_step_must_name_those_that_it_needs(check):
     def end(argument):
         return check([*UNFINISHED, make_row("api", "end", argument, 11)], "--steps", "reserve,ship")
 
-    assert end(True).exit_code == 0
-    assert "a step is missing in x" in flatten(end(True).stdout)
+    assert end(True).exit_code in (1, 3)
+    assert end([True, ["reserve"]]).exit_code == 0
     assert "Incomplete saga" in end(None).stdout
     assert "False success" in end([True, ["ship"]]).stdout
+
+
+def test_successes_with_different_steps_are_unknown():
+    short = [make_row("s", "step", "pay"), make_row("s", "end")]
+    long = [make_row("s", "step", step, id="y") for step in ("pay", "ship")]
+    assert judge_rows(short, "all_or_compensated") == "holds"
+    assert (
+        judge_rows([*short, *long, make_row("s", "end", id="y")], "all_or_compensated") == "unknown"
+    )
+
+
+RESTART = [make_row("a", "crash", id=None), make_row("a", "restart", id=None)]
+REFUND = make_row("s", "compensate", "pay")
+DELIVERED = [*LOST, make_row("b", "deliver", 2)]
+
+
+@pytest.mark.parametrize(
+    ("rows", "guarantee", "reading"),
+    [
+        (
+            [make_row("s", "step", "pay"), REFUND, REFUND, make_row("s", "end", False)],
+            "all_or_compensated",
+            "exactly_once",
+        ),
+        (UNFINISHED, "exactly_once", "all_or_compensated_any_order"),
+        ([VOTE, make_row("c", "decide", True)], "atomicity", "no_blocking"),
+        ([*RESTART, VOTE, make_row("c", "decide", True)], "atomicity", "no_blocking_recovered"),
+        ([*RESTART, *LOST], "reliable", "reliable_recovered"),
+        ([*DELIVERED, make_row("b", "deliver", 2)], "fifo_order", "no_duplication"),
+        (
+            [*DELIVERED, *(make_row("a", "deliver", n) for n in (1, 2, 2))],
+            "total_order",
+            "no_duplication",
+        ),
+    ],
+)
+def test_a_violated_reading_fails_unless_it_is_excused(check, rows, guarantee, reading):
+    options = ("-g", guarantee, "--complete", "--json")
+    result = check(rows, *options)
+    stated, stricter = json.loads(result.stdout)[0]["guarantees"]
+    assert result.exit_code == 1
+    assert (stated["verdict"], stricter["verdict"]) == ("holds", "violated")
+    assert stricter["guarantee"] == reading
+    assert judge_rows(rows, guarantee, complete=True) == "violated"
+
+    assert check(rows, *options, "--excuses", reading).exit_code == 0
+    assert judge_rows(rows, guarantee, complete=True, excuses=[reading]) == "holds"
+
+
+def test_a_reading_that_holds_has_no_row(check):
+    result = check(DELIVERED, "-g", "fifo_order")
+    assert result.exit_code == 0
+    assert "no_duplication" not in result.stdout
+
+
+def test_a_voter_that_has_not_decided_is_unfinished_work():
+    rows = [VOTE, make_row("c", "decide", True)]
+    assert judge_rows(rows, "atomicity") == "unknown"
+    assert judge_rows(rows, "atomicity", partial=True) == "holds"
+
+
+def test_a_guarantee_that_judges_nothing_is_unknown(check):
+    two_senders = [row | {"session": "c"} if row is LOST[0] else row for row in DELIVERED]
+    assert judge_rows(two_senders, "fifo_order") == "unknown"
+    assert judge_rows(two_senders, "causal_order") == "unknown"
+    assert judge_rows(DELIVERED, "total_order") == "unknown"
+    relayed = [LOST[0], make_row("c", "deliver", 1), make_row("c", "send", 2), *DELIVERED[2:]]
+    assert judge_rows(relayed, "causal_order") == "holds"
+
+    assert check(two_senders).exit_code == 0
+    assert check(two_senders, "-g", "all", "-g", "fifo_order").exit_code == 3
+    assert check([make_row("a", "vote", False)]).exit_code == 3
+    # Vacuity skips no reading.
+    assert judge_rows([*two_senders, DELIVERED[-1]], "fifo_order") == "violated"
+
+
+def test_operations_without_a_result_are_unknown(check):
+    write = make_row("a", "write", 1, invoked=1, returned=2)
+    read = make_row("b", "read", result=1, invoked=3, returned=4)
+    assert check([write], "-g", "linearizable").exit_code == 3
+    assert check([write]).exit_code == 3
+    assert check([write, read], "-g", "linearizable").exit_code == 0
+    assert check([write, read], "-g", "read_your_writes").exit_code == 3
+
+
+def test_times_count_for_commits_and_broadcasts(check):
+    commit = with_times([VOTE, make_row("c", "decide", True)], 1.005, 1)
+    broadcast = with_times([LOST[0], LOST[2]], 1.005, 1)
+    for rows in (commit, broadcast):
+        result = check(rows, "--partial")
+        assert result.exit_code == 1
+        assert "--skew 10ms" in flatten(result.stdout)
+        assert check(rows, "--partial", "--skew", "5ms").exit_code == 0
 
 
 def test_only_a_node_that_voted_yes_can_be_blocked():
@@ -314,6 +409,8 @@ def test_a_bad_line_is_named(check, rows, options, code, line, words):
         ([VOTE], ("-g", "linearizable"), "choose from atomicity"),
         ([VOTE], ("-g", "fifo_order"), "choose from atomicity"),
         ([VOTE], ("-g", "atomicty"), "did you mean `atomicity`"),
+        ([VOTE], ("--complete", "--partial"), "remove one of the options"),
+        ([VOTE], ("--excuses", "no_bloking"), "did you mean `no_blocking`"),
         (UNFINISHED, ("--nodes", "a"), "remove --nodes"),
         ([make_row("a", "read", invoked=1)], ("--complete",), "remove --complete"),
         ([make_row("a", "read", invoked=1)], ("-g", "atomicity"), "applies to the events"),

@@ -3,6 +3,7 @@
 import json
 
 from dsmc.base.source import Source
+from dsmc.histories.events.judging import RecordedEvents, make_assumptions
 from dsmc.histories.formats import events
 from dsmc.histories.judging import decide
 from dsmc.traces.render.history_text import word
@@ -25,6 +26,16 @@ def read_rows(rows):
 def judge_rows(rows, guarantee, **assumptions):
     """Return `holds`, `violated` or `unknown`."""
     return word(decide(read_rows(rows), guarantee, **assumptions))
+
+
+def judge_definition(rows, guarantee, *, steps=(), nodes=(), skew=0.0, complete=False):
+    """Return the verdict by a guarantee's definition alone, without its readings or vacuity."""
+    assumptions = make_assumptions(
+        steps=steps, nodes=nodes, skew=skew, complete=complete, partial=not complete, excuses=()
+    )
+    recorded = RecordedEvents(read_rows(rows), assumptions)
+    finding = next(recorded.judge(recorded.select([guarantee]), 60))
+    return "holds" if finding.vacuity else word(finding.verdict)
 
 
 def list_orders(items, precedes):

@@ -114,13 +114,26 @@ def history() -> None:
     "--skew",
     callback=_parse_skew,
     metavar="DURATION",
-    help="The most by which the clocks of a saga's nodes differ, such as 50ms. `any` ignores the"
+    help="The most by which the clocks of the nodes differ, such as 50ms. `any` ignores the"
     " clocks. Default: they are exact.",
 )
 @click.option(
     "--complete",
     is_flag=True,
     help="The system had no work left when the recording ended, so judge what is unfinished too.",
+)
+@click.option(
+    "--partial",
+    "is_partial",
+    is_flag=True,
+    help="The system was still at work when the recording ended, so accept what is unfinished.",
+)
+@click.option(
+    "--excuses",
+    multiple=True,
+    callback=_split_names,
+    metavar="A,B,…",
+    help="Stricter readings to skip, like `guarantee … excuses` in a spec.",
 )
 @max_time(f"Time limit for each guarantee. Default: {_SECONDS:g} s, not counting reading the file.")
 @MAX_MEMORY
@@ -137,7 +150,8 @@ def check(
     files: tuple[Path, ...], guarantees: tuple[str, ...], object: str | None, initial: str | None,
     form: str | None, keyed: bool, max_time: float | None, out: Path | None, as_json: bool,
     max_memory: int | None = None, steps: Sequence[str] = (), nodes: Sequence[str] = (),
-    skew: float = 0.0, complete: bool = False,
+    skew: float = 0.0, complete: bool = False, is_partial: bool = False,
+    excuses: Sequence[str] = (),
 ) -> None:  # fmt: skip
     """Check recorded histories against consistency guarantees, and explain violations.
 
@@ -147,7 +161,9 @@ def check(
     from dsmc.histories.events.judging import make_assumptions
     from dsmc.histories.judging import Recorded
 
-    assumptions = make_assumptions(steps=steps, nodes=nodes, skew=skew, complete=complete)
+    assumptions = make_assumptions(
+        steps=steps, nodes=nodes, skew=skew, complete=complete, partial=is_partial, excuses=excuses
+    )
     reports: list[_Report] = []
     code, page = OK, Page()
     try:
@@ -294,27 +310,34 @@ class _Report:
     def _judge_events(self, recorded: RecordedEvents, remaining: list[str], seconds: float) -> None:
         """Report a table of verdicts, and then their explanations. Removes the names that are done."""
         from dsmc.base.limits import overtime
+        from dsmc.histories.fitting import normalise
         from dsmc.traces.render import event_text
 
         recording = recorded.recording
-        selected = {one.name: one for word in remaining for one in recorded.select(word)}
-        remaining[:] = selected
+        selected = recorded.select(remaining)
+        words = set(map(normalise, remaining))
+        remaining[:] = [guarantee.name for guarantee in selected]
         self._tell(f"{self._file}: {event_text.describe_size(recording)}\n")
         self.data |= {"file": str(self._file), "events": recording.size, "guarantees": []}
 
         findings = []
-        for name, guarantee in selected.items():
-            finding = recorded.judge(guarantee, seconds)
+        for finding in recorded.judge(selected, seconds):
+            name = finding.guarantee
             with overtime():
                 findings.append(finding)
-                remaining.remove(name)
-                self.codes.add(_code(name, finding))
+                if not finding.reading_of:
+                    remaining.remove(name)
+                # Few recordings exercise every guarantee, so `all` only needs one that is not vacuous.
+                if name in words or not finding.vacuity:
+                    self.codes.add(_code(name, finding))
                 self.data["guarantees"].append(event_text.as_data(finding))
                 keep(
                     entries={str(self._file): self.data}, codes={code: code for code in self.codes}
                 )
                 self._tell(event_text.format_row(finding, recording))
                 self._show_anomalies(finding)
+        if all(finding.vacuity for finding in findings):
+            self.codes.add(LIMIT)
 
         notes = list(dict.fromkeys(note for finding in findings for note in finding.notes))
         self.data |= {"skipped": [], "notes": notes}

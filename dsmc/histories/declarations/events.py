@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from functools import partial
 
 from dsmc.histories.declarations.model import (
@@ -47,7 +48,7 @@ _COMMON_MESSAGE = _related(
 #: Without a recorded `send`, it is unknown which other messages a node could have delivered.
 _TWO_MESSAGES = _related("no run has two messages", relation=Relation.TWO_MESSAGES, after=_SEND)
 #: Those of `total_order(b, global)`. In a cycle through three nodes, no two have a pair in common.
-GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
+_GLOBAL_ORDER_NEEDS = (_DELIVERY, _ANY_PAIR, _COMMON_MESSAGE)
 
 _RECOVERED = Reading("a restarted node falls behind", words=("recovered",), premise=Premise.RESTART)
 _ONE_DELIVERY = Reading("a node delivers a message twice", "no_duplication")
@@ -268,3 +269,13 @@ DECLARATIONS = (
         stricter=(_SETTLED,),
     ),
 )
+
+
+def modify_order(order: Declaration, words: Collection[str]) -> Declaration:
+    """Return an ordering guarantee with the needs that it has under `global` and `per_key`."""
+    needs = order.needs
+    if "global" in words and order.name == "total_order":
+        needs = _GLOBAL_ORDER_NEEDS
+    if "per_key" in words:
+        needs = tuple(replace(need, per_key=True) if need.relation else need for need in needs)
+    return replace(order, needs=needs)

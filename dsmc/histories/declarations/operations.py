@@ -60,7 +60,12 @@ _availability = partial(
     stricter=(LASTING_PARTITION,),
 )
 _workload = partial(
-    Declaration, Subject.OPERATIONS, Family.WORKLOAD, source="Jepsen", is_for_recordings=True
+    Declaration,
+    Subject.OPERATIONS,
+    Family.WORKLOAD,
+    source="Jepsen",
+    needs=(_RESULT,),
+    is_for_recordings=True,
 )
 
 _TERRY = "Terry et al. 1994"

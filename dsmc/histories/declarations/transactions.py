@@ -17,7 +17,7 @@ from dsmc.histories.declarations.model import (
 
 _COMMIT = Need("no transaction commits", "does", ("commit",))
 _ACCESS = Need("no transaction reads or writes", "does", ("read", "write", "read_where"))
-_READ = Need("no transaction reads", "does", ("read", "read_where"))
+ANY_READ = Need("no transaction reads", "does", ("read", "read_where"))
 _WRITE = Need("no transaction writes", "does", ("write",))
 _PREDICATE = Need("no transaction reads a predicate", "does", ("read_where",))
 _COMMITTED_ACCESS = Need(
@@ -60,7 +60,7 @@ _level = partial(
     Subject.TRANSACTIONS,
     Family.ISOLATION,
     needs=(_COMMIT, _ACCESS, _COMMITTED_ACCESS),
-    partly_needs=(_READ,),
+    partly_needs=(ANY_READ,),
     stricter=(_COMMITTED_WRITERS,),
     unchecked=ANSWERS,
 )
@@ -70,7 +70,7 @@ _anomaly = partial(
     Declaration,
     Subject.TRANSACTIONS,
     Family.ANOMALY,
-    needs=(_COMMIT, _READ, _WRITE),
+    needs=(_COMMIT, ANY_READ, _WRITE),
     unchecked=ANSWERS,
 )
 
@@ -295,7 +295,7 @@ DECLARATIONS = (
         NO_UNCOMMITTED_READ,
         "",
         "Bernstein, Hadzilacos and Goodman 1987 (recoverability), weakened",
-        needs=(_COMMIT, _READ, _WRITE),
+        needs=(_COMMIT, ANY_READ, _WRITE),
         progress="Every value that a committed transaction has read is initial, or its writer has committed",
     ),
     _availability(

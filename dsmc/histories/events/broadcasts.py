@@ -1,7 +1,7 @@
-"""Judges a recorded broadcast, of which only the order within each node is known.
+"""Judges a recorded broadcast.
 
 The nodes' lines are merged so that each message is sent before it is delivered. All such orders get the
-same verdict. If there is none, some delivery precedes its send in every order.
+same verdict. If there is none, or the times allow none, some delivery precedes its send in every order.
 
 The observer's state holds every message, so it cannot follow a long recording. But a violation needs
 only a few messages, and remains one if the others are left out. The observer therefore gets extracts:
@@ -12,8 +12,9 @@ only a few messages, and remains one if the others are left out. The observer th
 
 from __future__ import annotations
 
+import math
 from collections import deque
-from collections.abc import Collection, Hashable, Iterable, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.base.limits import poll, polled
@@ -21,6 +22,7 @@ from dsmc.histories.declarations import Family
 from dsmc.histories.events.disorder import find_disorder
 from dsmc.histories.events.guarantees import Guarantee
 from dsmc.histories.events.model import FAILURES, Assumptions, Event, Events, Outcome, replay
+from dsmc.histories.events.schedule import list_windows
 from dsmc.histories.model import Value
 from dsmc.histories.observing.delivery import Broadcast
 
@@ -44,6 +46,7 @@ class Groups:
     def __init__(self, recording: Events, assumptions: Assumptions) -> None:
         self._recording = recording
         self._declared = assumptions.nodes
+        self._skew = assumptions.skew
         self._prepared: dict[Value, Group] = {}
         #: A number for each fate, so that many small groups need not each store its description.
         self._fates: dict[Hashable, int] = {}
@@ -69,6 +72,9 @@ class Groups:
         by_message: dict[Value, list[Event]] = {}
         for event in polled(order):
             by_message.setdefault(event.value, []).append(event)
+        for delivery in _list_early_deliveries(order, self._skew):
+            by_message[delivery.value].remove(delivery)
+            by_message[delivery.value].insert(0, delivery)
         numbers = {node: number for number, node in enumerate(nodes)}
         setting = (len(members), *((numbers[event.node], event.method) for event in failures))
         setting_number = self._number(setting)
@@ -79,6 +85,26 @@ class Groups:
 
     def _number(self, description: Hashable) -> int:
         return self._fates.setdefault(description, len(self._fates))
+
+
+def _list_early_deliveries(order: Sequence[Event], skew: float) -> Iterator[Event]:
+    """Yield the deliveries whose times precede that of their send, or of an event that led to it."""
+    if all(event.time is None for event in order):
+        return
+    windows = {window.event.offset: window for window in polled(list_windows(order, skew))}
+    node_bounds: dict[Value, float] = {}
+    send_bounds: dict[Value, float] = {}
+    for event in polled(order):
+        window = windows[event.offset]
+        bound = max(window.earliest, node_bounds.get(event.node, -math.inf))
+        if event.method == "send":
+            send_bounds[event.value] = bound
+        elif event.value in send_bounds:
+            if window.latest < send_bounds[event.value]:
+                yield event
+            else:
+                bound = max(bound, send_bounds[event.value])
+        node_bounds[event.node] = bound
 
 
 def _describe_fate(events: Sequence[Event], numbers: dict[Value, int]) -> Hashable:

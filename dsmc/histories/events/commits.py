@@ -1,4 +1,4 @@
-"""Judges a recorded atomic commit, of which only the order within each node is known.
+"""Judges a recorded atomic commit, in the best of the orders that its lines and times allow.
 
 Agreement, finality and termination do not depend on the order. The other two clauses have a best one:
 
@@ -14,13 +14,16 @@ has voted, and that matters, the verdict is unknown.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from itertools import islice
 
+from dsmc.base.limits import poll
 from dsmc.histories.declarations.clauses import NON_TRIVIALITY
 from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.histories.events.guarantees import Guarantee
 from dsmc.histories.events.model import Assumptions, Event, Events, Outcome, replay
+from dsmc.histories.events.schedule import Schedule, build_schedule
 from dsmc.histories.model import Value
 from dsmc.histories.observing.commitment import AtomicCommit
 
@@ -40,19 +43,25 @@ class CommitJudge:
         self._guarantee = guarantee
         self._declared = list(assumptions.nodes)
         self._all_voters = dict.fromkeys(self._declared or _list_voters(recording.iterate_all()))
-        self._failed_nodes = [
-            node for node, own in recording.failures.items() if any(map(_excuses_abort, own))
+        self._skew = assumptions.skew
+        excuses = [
+            event for own in recording.failures.values() for event in own if _excuses_abort(event)
         ]
+        excuses.sort(key=lambda event: -math.inf if event.time is None else event.time)
+        #: The one that has failed first comes first.
+        self._failed_nodes = list(dict.fromkeys(event.node for event in excuses))
 
     def find_shape(self, id: Value) -> Hashable:
         """See `Judge`."""
+        schedule = build_schedule(self._collect_events(id), self._skew)
         chains: dict[Value, list[Value]] = {}
-        for event in self._collect_events(id):
+        for event in schedule.events:
             chains.setdefault(event.node, []).append((event.method, event.value))
         present = {event.node for event in self._recording.by_id[id]}
-        return tuple(
+        nodes = tuple(
             (node in self._all_voters, node in present, *chain) for node, chain in chains.items()
         )
+        return (nodes, schedule.needs, schedule.successors) if any(schedule.needs) else nodes
 
     def judge(self, id: Value) -> Outcome:
         """See `Judge`."""
@@ -93,19 +102,20 @@ class CommitJudge:
         """Return the outcome in the best order. It has an omission if a voter has not decided."""
         observer = self._build_observer(voters, events)
         counts_restarts = "recovered" in self._guarantee.modifiers
-        outcomes = [
-            replay(observer, order, counts_restarts=counts_restarts)
-            for order in _list_best_orders(events)
-        ]
-        return next((outcome for outcome in outcomes if not outcome.breach), outcomes[0])
+        faulty = []
+        for order in _list_best_orders(build_schedule(events, self._skew)):
+            outcome = replay(observer, order, counts_restarts=counts_restarts)
+            if not outcome.breach:
+                return outcome
+            faulty.append(outcome)
+        return faulty[0]
 
     def _build_observer(self, voters: Sequence[Value], events: Sequence[Event]) -> AtomicCommit:
         declaration = self._guarantee.declaration
         if declaration.name == NO_BLOCKING:
             return AtomicCommit(voters, (), NO_BLOCKING)
 
-        # Each other guarantee lists the blocked transactions, although only AC5 forbids them.
-        clauses = [*(declaration.parts or [declaration.variant]), "ac5"]
+        clauses = list(declaration.parts or [declaration.variant])
         decisions = {event.value for event in events if event.method == "decide"}
         if declaration.parts and len(decisions) > 1:
             # The disagreement is certain, and a needless abort must not hide it.
@@ -117,23 +127,33 @@ def _list_voters(events: Iterable[Event]) -> list[Value]:
     return list(dict.fromkeys(event.node for event in events if event.method == "vote"))
 
 
-def _list_best_orders(events: Sequence[Event]) -> Iterator[list[Event]]:
+def _list_best_orders(schedule: Schedule) -> Iterator[list[Event]]:
     """Yield orders of which one satisfies the guarantee, if any allowed order does."""
-    yield _put_commits_between_votes(events)
+    yield _arrange(schedule, _assign_stages(schedule.events))
 
-    excusing = dict.fromkeys(event.node for event in events if _excuses_abort(event))
-    for node in islice(excusing, 2):  # the first may be the only voter, and abort too early
-        own = [event for event in events if event.node == node]
-        yield own + [event for event in events if event.node != node]
+    for node in dict.fromkeys(event.node for event in schedule.events if _excuses_abort(event)):
+        yield _arrange(schedule, [0 if event.node == node else 1 for event in schedule.events])
+
+
+def _arrange(schedule: Schedule, stages: Sequence[int]) -> list[Event]:
+    """Return the order that always takes an event of the lowest stage that may come next."""
+    order = []
+    heads = schedule.list_first()
+    while enabled := schedule.list_enabled(heads):
+        poll()
+        index = min(enabled, key=stages.__getitem__)
+        order.append(schedule.events[index])
+        heads = schedule.advance(heads, index)
+    return order
 
 
 def _excuses_abort(event: Event) -> bool:
     return event.method in ("crash", "fault") or (event.method == "vote" and not event.value)
 
 
-def _put_commits_between_votes(events: Sequence[Event]) -> list[Event]:
+def _assign_stages(events: Sequence[Event]) -> list[int]:
     """Delay each node from its first commit on, and delay it further once it takes back a yes vote."""
-    stages: list[list[Event]] = [[], [], []]
+    stages = []
     reached: dict[Value, int] = {}
     in_favour = set()
     for event in events:
@@ -145,5 +165,5 @@ def _put_commits_between_votes(events: Sequence[Event]) -> list[Event]:
         elif event.method == "vote" and event.node in in_favour:
             stage = _AFTER_VETO
         reached[event.node] = stage
-        stages[stage].append(event)
-    return [event for stage_events in stages for event in stage_events]
+        stages.append(stage)
+    return stages

@@ -40,6 +40,10 @@ class EventFinding(Finding):
     #: The ids that would still have to do something, if that was not judged.
     unfinished: Sequence[Value] = ()
     notes: Sequence[str] = ()
+    #: Why the recording gives the guarantee nothing to judge, if it does not.
+    vacuity: str = ""
+    #: The guarantee of which it is a stricter reading, unless it was asked for itself.
+    reading_of: str = ""
 
     def list_undecided(self) -> list[Value]:
         """Return the ids without a verdict, for whatever reason."""

@@ -6,7 +6,8 @@ from collections.abc import Iterator
 from itertools import combinations, permutations
 from typing import NamedTuple
 
-from dsmc.histories.declarations import Declaration, Subject, list_declarations
+from dsmc.histories.declarations import Declaration, Subject, list_declarations, list_readings
+from dsmc.histories.declarations.model import Premise
 from dsmc.histories.events.model import METHODS
 
 
@@ -20,6 +21,17 @@ class Guarantee(NamedTuple):
     def name(self) -> str:
         """Its name in reports, such as `fifo_order_per_key`."""
         return "_".join([*self.declaration.title.split(), *self.modifiers])
+
+    def list_readings(self) -> Iterator[tuple[Guarantee, Premise]]:
+        """Yield its stricter readings, each with those of its modifiers that apply, and its premise."""
+        declaration = self.declaration
+        for reading in list_readings(declaration.subject, declaration.name, [declaration.variant]):
+            stricter = declaration
+            if reading.guarantee:
+                stricter = GUARANTEES[declaration.subject][reading.guarantee].declaration
+            words = {*self.modifiers, *reading.words}.intersection(stricter.modifiers)
+            if stricter is not declaration or words != set(self.modifiers):
+                yield Guarantee(stricter, tuple(sorted(words))), reading.premise
 
 
 def list_recordable(subject: Subject) -> list[Declaration]:

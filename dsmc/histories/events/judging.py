@@ -2,26 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterator, Sequence
+import functools
+from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, overtime
 from dsmc.histories.budget import LIMITS, Budget, describe_limit
 from dsmc.histories.declarations import Subject
+from dsmc.histories.declarations.events import modify_order
 from dsmc.histories.events.broadcasts import BroadcastJudge, Groups
 from dsmc.histories.events.commits import CommitJudge
 from dsmc.histories.events.findings import Anomaly, EventFinding, explain, name_ids
 from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_defaults
-from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome
+from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome, translate_event
 from dsmc.histories.events.notes import list_notes, suggest_skew
+from dsmc.histories.events.readings import check_excuses, select_readings
 from dsmc.histories.events.sagas import SagaJudge
 from dsmc.histories.fitting import normalise
 from dsmc.histories.formats.events import make_name, reject_event
 from dsmc.histories.formats.mistakes import refuse_all
 from dsmc.histories.guarantees import ALL, is_of_events, named
 from dsmc.histories.model import Value
-from dsmc.histories.verdict import Holds, Undecided, Verdict
+from dsmc.histories.observing.observers import HistoryEvent
+from dsmc.histories.vacuity import explain_vacuity
+from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
+
+_UNFINISHED = "work is left. Give --complete if none was to follow, or else --partial"
 
 
 class _Status(NamedTuple):
@@ -33,7 +40,13 @@ class _Status(NamedTuple):
 
 
 def make_assumptions(
-    *, steps: Sequence[object], nodes: Sequence[object], skew: float, complete: bool
+    *,
+    steps: Sequence[object],
+    nodes: Sequence[object],
+    skew: float,
+    complete: bool,
+    partial: bool,
+    excuses: Sequence[str],
 ) -> Assumptions:
     """Return assumptions whose steps and nodes are named as the reader names them."""
     return Assumptions(
@@ -41,6 +54,8 @@ def make_assumptions(
         nodes=tuple(dict.fromkeys(map(make_name, nodes))),
         skew=skew,
         complete=complete,
+        partial=partial,
+        excuses=tuple(map(normalise, excuses)),
     )
 
 
@@ -53,8 +68,15 @@ class RecordedEvents:
         self._groups = Groups(recording, assumptions)
         _check_assumptions(recording, assumptions)
 
-    def select(self, word: str) -> list[Guarantee]:
-        """Return the guarantees that a word asks for. Raises `Mistakes`."""
+    def select(self, words: Sequence[str]) -> list[Guarantee]:
+        """Return the guarantees that some words ask for. Raises `Mistakes`."""
+        asked = [guarantee for word in words for guarantee in self._look_up(word)]
+        check_excuses(self._assumptions.excuses, asked)
+        # `all` names no guarantee, so an excuse overrides it.
+        excused = set(self._assumptions.excuses).difference(map(normalise, words))
+        return [guarantee for guarantee in dict.fromkeys(asked) if guarantee.name not in excused]
+
+    def _look_up(self, word: str) -> list[Guarantee]:
         subject = self.recording.subject
         if word == ALL:
             return list_defaults(subject, is_complete=self._assumptions.complete)
@@ -69,17 +91,41 @@ class RecordedEvents:
             _check_keys(self.recording)
         return [guarantee]
 
-    def judge(self, guarantee: Guarantee, seconds: float | None) -> EventFinding:
+    def judge(self, stated: Sequence[Guarantee], seconds: float | None) -> Iterator[EventFinding]:
+        """Yield the verdict on each guarantee, and after it those on its readings that do not hold."""
+        judged = set(stated)
+
+        def judge_readings(guarantee: Guarantee, weaker: EventFinding) -> Iterator[EventFinding]:
+            if isinstance(weaker.verdict, Violated):
+                return
+            for reading in select_readings(guarantee, stated, self.recording, self._assumptions):
+                if reading not in judged:
+                    judged.add(reading)
+                    finding = self._judge_alone(reading, seconds)
+                    if _adds_failure(finding, weaker):
+                        yield replace(finding, reading_of=guarantee.name)
+                    yield from judge_readings(reading, finding)
+
+        for guarantee in stated:
+            finding = self._judge_alone(guarantee, seconds)
+            yield finding
+            yield from judge_readings(guarantee, finding)
+
+    def _judge_alone(self, guarantee: Guarantee, seconds: float | None) -> EventFinding:
         """Return the verdict on a guarantee. After a limit, the remaining ids are undecided."""
         budget = Budget(seconds)
         statuses: dict[Value, _Status] = {}
         anomalies: dict[str, Anomaly] = {}
         unjudged = _Status()
         notes: list[str] = []
+        vacuity = ""
+        make_judge = functools.partial(self._make_judge, guarantee, budget)
         try:
             with enforce(seconds):
                 notes = list_notes(self.recording, guarantee, self._assumptions)
-                judge = self._make_judge(guarantee, budget)
+                needs = modify_order(guarantee.declaration, guarantee.modifiers).needs
+                vacuity = explain_vacuity(needs, self._observe)
+                judge = make_judge(self._assumptions)
                 for id, status in self._classify(judge, guarantee, budget):
                     if status.anomaly in anomalies:
                         anomalies[status.anomaly].ids.append(id)
@@ -96,9 +142,16 @@ class RecordedEvents:
                     undecided.setdefault(doubt, []).append(id)
             unfinished = [id for id, status in statuses.items() if status.is_unfinished]
             violating = [id for id, status in statuses.items() if status.anomaly]
-            notes += suggest_skew(self.recording, guarantee, self._assumptions, violating, budget)
+            if violating and any(event.time is not None for event in self.recording.iterate_all()):
+                notes += suggest_skew(make_judge, guarantee, self._assumptions, violating)
+
             found = list(anomalies.values())
-            verdict = _conclude(found, undecided)
+            doubts = dict(undecided)
+            if unfinished and not self._assumptions.partial:
+                doubts[_UNFINISHED] = unfinished
+            if found or doubts:
+                vacuity = ""  # the guarantee has had something to judge after all
+            verdict = Undecided(vacuity) if vacuity else _conclude(found, doubts)
             return EventFinding(
                 guarantee.name,
                 verdict,
@@ -107,16 +160,25 @@ class RecordedEvents:
                 undecided=undecided,
                 unfinished=unfinished,
                 notes=notes,
+                vacuity=vacuity,
             )
 
-    def _make_judge(self, guarantee: Guarantee, budget: Budget) -> Judge:
+    def _observe(self) -> Iterator[Iterable[HistoryEvent]]:
+        """Yield the events of each id, with every send before its deliveries."""
+        for id, events in self.recording.by_id.items():
+            is_broadcast = self.recording.subject is Subject.BROADCAST
+            yield map(translate_event, self._groups.prepare(id).order if is_broadcast else events)
+
+    def _make_judge(self, guarantee: Guarantee, budget: Budget, assumptions: Assumptions) -> Judge:
         match self.recording.subject:
             case Subject.SAGA:
-                return SagaJudge(self.recording, guarantee, self._assumptions, budget)
+                return SagaJudge(self.recording, guarantee, assumptions, budget)
             case Subject.COMMIT:
-                return CommitJudge(self.recording, guarantee, self._assumptions)
-            case _:
+                return CommitJudge(self.recording, guarantee, assumptions)
+            case _ if assumptions is self._assumptions:
                 return BroadcastJudge(self._groups, guarantee)
+            case _:
+                return BroadcastJudge(Groups(self.recording, assumptions), guarantee)
 
     def _classify(
         self, judge: Judge, guarantee: Guarantee, budget: Budget
@@ -139,11 +201,18 @@ class RecordedEvents:
         if judges_rest:
             return _Status(doubt=outcome.doubt or outcome.doubt_at_rest)
 
-        is_unfinished = bool(outcome.omission or outcome.doubt_at_rest)
-        if is_unfinished and not declaration.safety:
+        is_unfinished = bool(declaration.progress and (outcome.omission or outcome.doubt_at_rest))
+        if is_unfinished and self._assumptions.partial and not declaration.safety:
             doubt = "it requires something only at rest, which is judged only with --complete"
             return _Status(doubt=doubt, is_unfinished=True)
         return _Status(doubt=outcome.doubt, is_unfinished=is_unfinished)
+
+
+def _adds_failure(reading: EventFinding, weaker: EventFinding) -> bool:
+    """Return whether a reading is violated, or is unknown although the weaker guarantee is decided."""
+    if isinstance(reading.verdict, Undecided):
+        return not reading.vacuity and (isinstance(weaker.verdict, Holds) or bool(weaker.vacuity))
+    return isinstance(reading.verdict, Violated)
 
 
 def _conclude(anomalies: Sequence[Anomaly], undecided: dict[str, list[Value]]) -> Verdict:
@@ -159,6 +228,8 @@ def _conclude(anomalies: Sequence[Anomaly], undecided: dict[str, list[Value]]) -
 
 def _check_assumptions(recording: Events, assumptions: Assumptions) -> None:
     """Reject an option for another kind of history, and an event that contradicts an option."""
+    if assumptions.complete and assumptions.partial:
+        refuse_all("a recording cannot be both complete and partial", "remove one of the options")
     subject = recording.subject
     if assumptions.steps and subject is not Subject.SAGA:
         refuse_all(f"a {NOUNS[subject]} has no steps", "remove --steps")

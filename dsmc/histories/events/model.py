@@ -35,7 +35,7 @@ class Event(NamedTuple):
     node: Value
     method: str
     value: Value = None
-    #: In nanoseconds. Only sagas use it.
+    #: In nanoseconds.
     time: int | None = None
     destinations: frozenset[Value] | None = None
 
@@ -75,8 +75,12 @@ class Assumptions(Frozen):
     skew: float = 0.0
     #: Whether the system had no work left when the recording ended.
     complete: bool = False
+    #: Whether it was still at work, so that nothing is required of unfinished ids.
+    partial: bool = False
     #: The voters of each transaction, or the members of each group.
     nodes: Sequence[Value] = ()
+    #: The stricter readings that the system need not satisfy.
+    excuses: Sequence[str] = ()
 
     def list_options(self) -> list[str]:
         """Return the command's options for the assumptions that differ from the defaults."""
@@ -120,7 +124,7 @@ def replay(
     for event in polled(order):
         if _is_ignored(event, observer, counts_restarts=counts_restarts):
             continue
-        observed = _translate(event)
+        observed = translate_event(event)
         following = observer.step(state, observed)
         if following is VIOLATED:
             return Outcome(observer.find_breach(state, observed), order=order, culprit=event)
@@ -135,8 +139,10 @@ def _is_ignored(event: Event, observer: object, *, counts_restarts: bool) -> boo
     return event.method == "fault" and not isinstance(observer, AtomicCommit)
 
 
-def _translate(event: Event) -> HistoryEvent:
+def translate_event(event: Event) -> HistoryEvent:
+    """Return an event as an observer takes it. A message that is a pair begins with its key."""
     client = (event.node, 0)
     if event.method in FAILURES:
         return HistoryEvent(FAILURES[event.method], client)
-    return HistoryEvent("does", client, None, event.method, event.value, event.destinations)
+    key = event.value[0] if isinstance(event.value, tuple) and event.value else None
+    return HistoryEvent("does", client, key, event.method, event.value, event.destinations)

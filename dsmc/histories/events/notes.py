@@ -1,42 +1,29 @@
-"""Says what a verdict on recorded events leaves unchecked, and what it takes for granted."""
+"""Says what a verdict on recorded events takes for granted, and what looks like a slip in the input."""
 
 from __future__ import annotations
 
 import unicodedata
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import polled
-from dsmc.histories.budget import LIMITS, Budget
+from dsmc.histories.budget import LIMITS
 from dsmc.histories.declarations import Subject
 from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.histories.events.findings import name_ids
 from dsmc.histories.events.guarantees import Guarantee
-from dsmc.histories.events.model import Assumptions, Event, Events
-from dsmc.histories.events.sagas import SagaJudge
+from dsmc.histories.events.model import Assumptions, Event, Events, Judge
 from dsmc.histories.model import Value
 
 #: The skews that a report suggests, in seconds, the largest first.
 _SMALL_SKEWS = {"1s": 1.0, "100ms": 0.1, "10ms": 0.01, "1ms": 0.001}
-_ESSENTIAL = {
-    Subject.SAGA: ("step",),
-    Subject.COMMIT: ("vote", "decide"),
-    Subject.BROADCAST: ("send", "deliver"),
-}
 
 
 def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> list[str]:
     """Return the notes that belong to any verdict on a guarantee."""
     subject = recording.subject
-    notes = [
-        f"no line records `{method}`, so a guarantee that needs it holds vacuously"
-        for method in _ESSENTIAL[subject]
-        if all(event.method != method for event in recording.iterate_all())
-    ]
-    if assumptions.skew and subject is not Subject.SAGA:
-        notes.append(f"--skew has no effect, because the times of a {subject.value} are not used")
-
+    notes = []
     for names in (recording.nodes, recording.by_id):
         if twins := _find_similar_names(names):
             notes.append(f"{twins} look alike, but count as different names")
@@ -49,7 +36,8 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
         )
 
     if guarantee.declaration.name == "all_or_compensated":
-        notes += _note_steps(recording, assumptions.steps)
+        if not assumptions.steps:
+            notes.append("without --steps, a step that no saga performs goes unnoticed")
     elif subject is Subject.COMMIT:
         if not assumptions.nodes and guarantee.declaration.name != NO_BLOCKING:
             notes.append(
@@ -91,39 +79,20 @@ def _goes_back(events: Sequence[Event]) -> bool:
     return False
 
 
-def _note_steps(recording: Events, steps: Sequence[Value]) -> Iterator[str]:
-    if not steps:
-        yield "without --steps, it is unchecked whether a saga that succeeds has all its steps"
-    elif ids := [id for id, events in recording.by_id.items() if _skips_step(events, steps)]:
-        yield (
-            f"a step is missing in {name_ids(ids)}, but `end(true)` allows optional steps;"
-            ' to require all, record `end` without an "arg"'
-        )
-
-
-def _skips_step(events: Sequence[Event], steps: Sequence[Value]) -> bool:
-    performed = {event.value for event in events if event.method == "step"}
-    claims_success = any(event.method == "end" and event.value is True for event in events)
-    return claims_success and not performed.issuperset(steps)
-
-
 def suggest_skew(
-    recording: Events,
+    make_judge: Callable[[Assumptions], Judge],
     guarantee: Guarantee,
     assumptions: Assumptions,
     violating: Sequence[Value],
-    budget: Budget,
 ) -> list[str]:
-    """Return a note on the faulty sagas that would hold if the clocks differed a little more."""
-    if recording.subject is not Subject.SAGA or not violating:
-        return []
+    """Return a note on the faulty ids that would hold if the clocks differed a little more."""
     notes = []
     excused_count = 0
     with suppress(*LIMITS):  # a hint must not cost the verdict
         for text, skew in _SMALL_SKEWS.items():
             if skew <= assumptions.skew:
                 break
-            judge = SagaJudge(recording, guarantee, replace(assumptions, skew=skew), budget)
+            judge = make_judge(replace(assumptions, skew=skew))
             violating = _select_excused(judge, violating, is_complete=assumptions.complete)
             if not violating or len(violating) < excused_count:
                 break
@@ -135,7 +104,7 @@ def suggest_skew(
     return notes
 
 
-def _select_excused(judge: SagaJudge, ids: Sequence[Value], *, is_complete: bool) -> list[Value]:
+def _select_excused(judge: Judge, ids: Sequence[Value], *, is_complete: bool) -> list[Value]:
     holds: dict[Hashable, bool] = {}
     excused = []
     for id in ids:

@@ -1,8 +1,5 @@
 """Judges a recorded saga by searching the orders of its events that the clocks allow.
 
-An event precedes another if it is an earlier line of the same node, or if its time is earlier by more
-than the skew. With exact and distinct times, that leaves one order.
-
 Example: `end(false)` at 10.50 and `compensate` at 10.52 on another node are a missing compensation.
 With a skew of 100 ms they may have happened the other way round, so the saga holds.
 
@@ -12,11 +9,8 @@ proves nothing, and the saga holds only if all orders are good.
 
 from __future__ import annotations
 
-import math
-from bisect import bisect_left
 from collections.abc import Hashable, Iterator, Sequence
 from functools import lru_cache
-from itertools import accumulate
 from typing import NamedTuple
 
 from dsmc.base.escaping import show_controls
@@ -24,6 +18,7 @@ from dsmc.base.limits import poll, polled
 from dsmc.histories.budget import Budget
 from dsmc.histories.events.guarantees import Guarantee
 from dsmc.histories.events.model import FAILURES, Assumptions, Event, Events, Outcome
+from dsmc.histories.events.schedule import Schedule, build_schedule
 from dsmc.histories.model import Name, Value
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 from dsmc.histories.observing.saga_repeats import SagaOnce
@@ -36,78 +31,16 @@ _ORDER_MATTERS = (
     "the verdict depends on the order of events at different nodes, and the times that would tell it"
     " are missing, ignored or go backwards"
 )
+_MAY_SKIP_STEP = (
+    "it succeeds without some step. Require all with --steps and an `end` without an argument, or name"
+    ' those that it needs, as in "arg": [true, ["pay"]]'
+)
 _ADVICE = {
     "out-of-order compensation": "If steps may be undone in any order, check"
     " all_or_compensated_any_order.",
     "duplicate compensation": "If repeating it is harmless, record it as `cancel`.",
     "compensation without its step": "If that is harmless, record it as `cancel`.",
 }
-
-
-class Schedule(NamedTuple):
-    """The events of a saga, sorted by their latest possible times, and the orders that they allow."""
-
-    events: list[Event]
-    #: For each event, how many of the first events precede it because of their times.
-    needs: tuple[int, ...]
-    #: For each event, the index of its node's next one, or else the number of events.
-    successors: tuple[int, ...]
-    has_reliable_times: bool
-
-
-def build_schedule(events: Sequence[Event], skew: float) -> Schedule:
-    """Return the orders that the lines and the times of a saga allow."""
-    chains: dict[Value, list[Event]] = {}
-    for event in events:
-        if event.method not in FAILURES:  # a crash ends no saga
-            chains.setdefault(event.node, []).append(event)
-
-    windows: list[tuple[float, Event, float]] = []
-    has_reliable_times = skew < math.inf
-    for chain in chains.values():
-        times = [event.time for event in chain]
-        earliest, latest = _bound_times(times)
-        has_reliable_times = has_reliable_times and earliest == times == latest
-        windows += zip(latest, chain, earliest, strict=True)
-    windows.sort()
-
-    deadlines = [latest for latest, _, _ in windows]
-    ordered = [event for _, event, _ in windows]
-    margin = round(skew * 1e9) if skew < math.inf else math.inf
-    needs = tuple(bisect_left(deadlines, earliest - margin) for _, _, earliest in windows)
-    return Schedule(ordered, needs, _link_nodes(ordered), has_reliable_times)
-
-
-def _bound_times(times: Sequence[int | None]) -> tuple[list[float], list[float]]:
-    """Return the earliest and the latest time of each of a node's events.
-
-    An event without a time lies between its neighbours. Events whose times contradict the order of
-    their lines may each lie anywhere between those times.
-    """
-    known: list[float] = [time for time in times if time is not None]
-    minima_from_end = list(accumulate(reversed(known), min))
-    lower = [-math.inf, *reversed(minima_from_end)]
-    upper = [*accumulate(known, max), math.inf]
-
-    earliest = []
-    latest = []
-    passed = 0
-    for time in times:
-        latest.append(upper[passed])
-        if time is not None:
-            passed += 1
-        earliest.append(lower[passed])
-    return earliest, latest
-
-
-def _link_nodes(events: Sequence[Event]) -> tuple[int, ...]:
-    successors = [len(events)] * len(events)
-    previous: dict[Value, int] = {}
-    for index, event in enumerate(events):
-        if event.node in previous:
-            successors[previous[event.node]] = index
-        previous[event.node] = index
-    return tuple(successors)
 
 
 class _Prefix(NamedTuple):
@@ -145,7 +78,10 @@ class SagaJudge:
         self._skew = assumptions.skew
         self._budget = budget
         self._observer: SagaEffects | SagaOnce = SagaOnce(is_delegated=True)
+        #: The steps that a success may need: the declared ones, or else those of any saga.
+        self._steps: Sequence[Value] = ()
         if guarantee.declaration.name == "all_or_compensated":
+            self._steps = assumptions.steps or _list_steps(recording)
             self._observer = SagaEffects(
                 assumptions.steps,
                 is_ordered="any_order" not in guarantee.modifiers,
@@ -155,7 +91,7 @@ class SagaJudge:
 
     def find_shape(self, id: Value) -> Hashable:
         """See `Judge`."""
-        schedule = build_schedule(self._sagas[id], self._skew)
+        schedule = self._schedule(self._sagas[id])
         actions = tuple((event.method, event.value) for event in schedule.events)
         return actions, schedule.needs, schedule.successors, schedule.has_reliable_times
 
@@ -163,13 +99,22 @@ class SagaJudge:
         """See `Judge`."""
         events = self._sagas[id]
         try:
-            return self._judge_events(id, events)
+            outcome = self._judge_events(id, events)
         except _TooManyOrdersError:
             limit = f"the limit of {MAX_STATES:,} states for the orders of one saga was reached"
             return self._find_faulty_step(id, events) or Outcome(doubt=limit)
+        if not outcome.breach and _may_skip_step(events, self._steps):
+            return outcome._replace(doubt=_MAY_SKIP_STEP)
+        return outcome
+
+    def _schedule(self, events: Sequence[Event]) -> Schedule:
+        """A crash ends no saga, so failures are left out."""
+        return build_schedule(
+            [event for event in events if event.method not in FAILURES], self._skew
+        )
 
     def _judge_events(self, id: Value, events: Sequence[Event]) -> Outcome:
-        schedule = build_schedule(events, self._skew)
+        schedule = self._schedule(events)
         good = bad = None
         for prefix in self._explore(schedule):
             if prefix.state is not VIOLATED:
@@ -190,8 +135,7 @@ class SagaJudge:
     def _explore(self, schedule: Schedule) -> Iterator[_Prefix]:
         """Yield whole orders that the observer accepts, and prefixes that it rejects, depth first."""
         size = len(schedule.events)
-        first_events = sorted(set(range(size)).difference(schedule.successors))
-        stack = [_Prefix(tuple(first_events), self._observer.initial)]
+        stack = [_Prefix(schedule.list_first(), self._observer.initial)]
         seen = set()
         while stack:
             prefix = stack.pop()
@@ -206,13 +150,9 @@ class SagaJudge:
 
     def _extend(self, prefix: _Prefix, schedule: Schedule) -> Iterator[_Prefix]:
         """Yield a longer prefix for each event that may come next, the earliest event last."""
-        first_missing = min(prefix.heads)
-        for index in sorted(prefix.heads, reverse=True):
-            if index == len(schedule.events) or schedule.needs[index] > first_missing:
-                continue
+        for index in reversed(schedule.list_enabled(prefix.heads)):
             event = schedule.events[index]
-            successor = schedule.successors[index]
-            heads = tuple(successor if head == index else head for head in prefix.heads)
+            heads = schedule.advance(prefix.heads, index)
             state = self._advance(prefix.state, event.method, event.value)
             yield _Prefix(heads, state, prefix.length + 1, index, prefix)
 
@@ -235,7 +175,7 @@ class SagaJudge:
 
     def _find_faulty_step(self, id: Value, events: Sequence[Event]) -> Outcome | None:
         """Return a violation that one step and the stated outcome show without the other steps."""
-        if not build_schedule(events, self._skew).has_reliable_times:
+        if not self._schedule(events).has_reliable_times:
             # An extract would no longer show that a clock goes back.
             events = [event._replace(time=None) for event in events]
         ends = [event for event in events if isinstance(event.value, bool)]
@@ -248,6 +188,20 @@ class SagaJudge:
             if outcome.breach:
                 return outcome
         return None
+
+
+def _list_steps(recording: Events) -> list[Value]:
+    return list({event.value for event in recording.iterate_all() if event.method == "step"})
+
+
+def _may_skip_step(events: Sequence[Event], steps: Sequence[Value]) -> bool:
+    """Return whether a saga succeeds without one of the steps, and does not say which it needs."""
+    performed = {event.value for event in events if event.method == "step"}
+    undone = {event.value for event in events if event.method in ("compensate", "cancel")}
+    in_effect = performed - undone
+    outcomes = [event.value for event in events if event.method == "end"]
+    succeeds = True in outcomes or (None in outcomes and bool(in_effect))
+    return succeeds and not in_effect.issuperset(steps)
 
 
 def _states_outcomes(recording: Events) -> bool:

@@ -103,17 +103,17 @@ class _Reader:
         self._nodes[node] = None
         self._size += 1
 
+        time = self._clock.read(row.get("time"), offset)
         if node in self._down and method not in FAILURES:  # it has evidently restarted
             self._add_failure(None, Event(offset - 1, node, "restart"))
         if method in FAILURES:
-            self._add_failure(id, Event(offset, node, method))
+            self._add_failure(id, Event(offset, node, method, time=time))
             return
 
         value = self._read_argument(method, row.get("arg"))
         if method == "send":
             self._note_send(id, value)
         destinations = None if row.get("to") is None else self._read_destinations(method, row["to"])
-        time = self._clock.read(row.get("time"), offset) if self._subject is Subject.SAGA else None
         event = Event(offset, node, method, value, time, destinations)
         self._by_id.setdefault(id, []).append(event)
 

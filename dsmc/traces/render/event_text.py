@@ -8,6 +8,7 @@ from typing import Any
 from dsmc.histories.events.findings import Anomaly, EventFinding, name_ids
 from dsmc.histories.events.model import NOUNS, Events
 from dsmc.histories.findings import Finding
+from dsmc.histories.verdict import Undecided
 from dsmc.traces.render import history_text
 
 _NAME_WIDTH = len("uniform_total_order")
@@ -35,6 +36,8 @@ def format_row(finding: EventFinding, recording: Events) -> str:
         details.append(f"{_count(len(finding.list_undecided()), noun)} without a verdict")
     if finding.unfinished:
         details.append(_count(len(finding.unfinished), f"unfinished {noun}"))
+    if finding.vacuity:
+        details.append(finding.vacuity)
     verdict = history_text.word(finding.verdict)
     name = f"{finding.guarantee:<{_NAME_WIDTH}}"
     if not details:
@@ -63,10 +66,11 @@ def explain_anomaly(guarantee: str, anomaly: Anomaly) -> str:
 
 
 def list_remarks(findings: Sequence[EventFinding], recording: Events) -> list[str]:
-    """Return the undecided ids, the unfinished ones, and the notes."""
+    """Return the undecided ids, the unfinished ones, the notes, and how to accept a reading."""
     undecided = []
     unfinished = []
     notes = []
+    helps = []
     for finding in findings:
         for reason, ids in finding.undecided.items():
             undecided.append(f"{finding.guarantee} is unknown for {name_ids(ids)}: {reason}")
@@ -74,8 +78,15 @@ def list_remarks(findings: Sequence[EventFinding], recording: Events) -> list[st
             unfinished.append(
                 f"unfinished {NOUNS[recording.subject]}s: {name_ids(finding.unfinished)}"
             )
+        if finding.unfinished and not finding.undecided and isinstance(finding.verdict, Undecided):
+            helps.append("help: give --complete if no work was to follow, or else --partial")
+        if finding.reading_of and finding.anomalies:
+            helps.append(
+                f"help: {finding.guarantee} is a stricter reading of {finding.reading_of};"
+                f" if that is acceptable, give --excuses {finding.guarantee}"
+            )
         notes += [f"note: {note}" for note in finding.notes]
-    return list(dict.fromkeys([*undecided, *unfinished, *notes]))
+    return list(dict.fromkeys([*undecided, *unfinished, *notes, *helps]))
 
 
 def as_data(finding: EventFinding) -> dict[str, Any]:
@@ -91,4 +102,6 @@ def as_data(finding: EventFinding) -> dict[str, Any]:
         "anomalies": anomalies,
         "undecided": finding.list_undecided(),
         "unfinished": list(finding.unfinished),
+        "vacuous": bool(finding.vacuity),
+        "reading_of": finding.reading_of or None,
     }

@@ -20,7 +20,7 @@ from dsmc.ir.names import split_qualified
 from dsmc.traces.record.events import DOES
 from dsmc.traces.wording.diagnosis.observed import observe
 from tests.support.laws.law import AGREES, Law, confirm, skip
-from tests.support.recordings import format_rows, judge_rows, list_orders, make_row
+from tests.support.recordings import format_rows, judge_definition, list_orders, make_row
 
 _RUNS = 12
 _LONGEST = 60
@@ -189,7 +189,7 @@ def _compare(observer, guarantee, events):
         assumptions["nodes"] = [history.map_workers().get(node, node) for node in observer.members]
     else:
         return None
-    found = judge_rows(rows, guarantee.name, **assumptions)
+    found = judge_definition(rows, guarantee.name, **assumptions)
 
     at_rest = bool(guarantee.declaration.progress)
     expected = "holds" if _accepts(observer, events, at_rest=at_rest) else "violated"
