@@ -35,7 +35,7 @@ from dsmc.histories.formats.reading import (
 )
 from dsmc.histories.formats.registers import apply_initial, has_lists
 from dsmc.histories.formats.skipped import Skipped
-from dsmc.histories.guarantees import ALL, Kind, Known, named
+from dsmc.histories.guarantees import ALL, KNOWN, Kind, Known, named
 from dsmc.histories.initial_hint import suggest_for_operations, suggest_for_transactions
 from dsmc.histories.isolation import anomalies, levels
 from dsmc.histories.isolation.deciders import LARGE
@@ -289,8 +289,11 @@ class Recorded:
         """Return why a guarantee has nothing to judge. `all` asks that only of the ones that it decides."""
         name = finding.by if word == ALL and finding.by else finding.guarantee
         is_of_transactions = self.are_asked(word)
-        known = next(known for known in named(name) if known.of_transactions == is_of_transactions)
-        declaration = known.declaration
+        (declaration,) = (
+            known.declaration
+            for known in KNOWN
+            if known.name == name and known.of_transactions == is_of_transactions
+        )
         if not is_of_transactions:
             return explain_vacuity(declaration.needs, partial(observe_operations, self.operations))
         # Unlike a spec, a recording shows the order of writes only through reads.

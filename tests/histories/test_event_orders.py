@@ -57,7 +57,8 @@ def accepts_saga(order, guarantee, is_complete):
     state = observer.initial
     for row in order:
         method = "begin_saga" if row["f"] == "begin" else row["f"]
-        state = observer.step(state, HistoryEvent("does", ("x", 0), None, method, row.get("arg")))
+        argument = (True, frozenset(STEPS)) if row.get("arg") is True else row.get("arg")
+        state = observer.step(state, HistoryEvent("does", ("x", 0), None, method, argument))
         if state is VIOLATED:
             return False
     return not is_complete or observer.step(state, HistoryEvent("rest", (None, 0))) is not VIOLATED
@@ -77,10 +78,6 @@ def judge_saga_in_every_order(rows, guarantee, skew, is_complete):
     results = {accepts_saga(order, guarantee, is_complete) for order in list_orders(rows, precedes)}
     if True not in results:
         return "violated"
-    claims_success = any(row["f"] == "end" and row.get("arg") is True for row in rows)
-    performed = {row["arg"] for row in rows if row["f"] == "step"}
-    if claims_success and performed != set(STEPS) and guarantee != "exactly_once":
-        return "unknown"
     has_times = skew < math.inf and all("time" in row for row in rows)
     return "holds" if has_times or False not in results else "unknown"
 

@@ -41,9 +41,9 @@ def run(*args: str | Path) -> Result:
 RUNS = [
     ("register.edn", ["-g", "linearizable"], 1, "linearizable is violated"),
     ("register.edn", ["-g", "sequential"], 1, "sequential is violated"),
-    ("register.edn", ["-g", "read_your_writes"], 0, "read_your_writes holds"),
+    ("register.edn", ["-g", "read_your_writes"], 3, "no read follows a write"),
     ("register.edn", ["-g", "monotonic_reads"], 1, "non-monotonic reads"),
-    ("register.edn", ["-g", "monotonic_writes"], 0, "monotonic_writes holds"),
+    ("register.edn", ["-g", "monotonic_writes"], 3, "no write follows another"),
     ("backwards.edn", ["-g", "monotonic_writes"], 0, "monotonic_writes holds"),
     ("multi_register.edn", ["-g", "linearizable"], 0, "holds"),
     ("multi_register.edn", ["-g", "linearizable", "--initial", "7"], 1, "violated"),

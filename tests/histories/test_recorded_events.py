@@ -15,7 +15,7 @@ from dsmc.histories.formats.reading import read_events
 from dsmc.histories.judging import decide
 from dsmc.histories.verdict import Undecided
 from tests.support.common import ROOT
-from tests.support.recordings import format_rows, judge_rows, make_row, read_rows
+from tests.support.recordings import format_rows, judge_definition, judge_rows, make_row, read_rows
 
 MANUAL = (ROOT / "docs/histories.md").read_text(encoding="utf-8")
 SHIPPED = ROOT / "specs/recordings/order_saga/events.jsonl"
@@ -154,7 +154,7 @@ def test_a_success_that_skips_a_step_must_name_those_that_it_needs(check):
     def end(argument):
         return check([*UNFINISHED, make_row("api", "end", argument, 11)], "--steps", "reserve,ship")
 
-    assert end(True).exit_code in (1, 3)
+    assert end(True).exit_code == 1
     assert end([True, ["reserve"]]).exit_code == 0
     assert "Incomplete saga" in end(None).stdout
     assert "False success" in end([True, ["ship"]]).stdout
@@ -337,7 +337,7 @@ def test_a_group_without_deliveries_has_no_known_members():
 def test_only_a_global_order_forbids_a_cycle_through_three_nodes():
     logs = {"p": "ab", "q": "bc", "r": "ca"}
     rows = [make_row(node, "deliver", message) for node, log in logs.items() for message in log]
-    assert judge_rows(rows, "total_order") == "holds"
+    assert judge_definition(rows, "total_order") == "holds"
     assert judge_rows(rows, "total_order_global") == "violated"
 
 

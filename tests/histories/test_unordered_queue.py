@@ -34,6 +34,7 @@ def test_agrees_with_enumeration(run_dsmc):
             rows.append(row)
         args = "history check - -g linearizable -o unordered-queue"
         code = run_dsmc(*args.split(), input="\n".join(map(json.dumps, rows))).exit_code
-        assert code == (0 if is_linearizable(rows, Counter()) else 1), rows
+        expected = 0 if is_linearizable(rows, Counter()) else 1
+        assert code == (expected if any("result" in row for row in rows) else 3), rows
         codes.add(code)
-    assert codes == {0, 1}
+    assert codes == {0, 1, 3}

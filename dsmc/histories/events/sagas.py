@@ -31,10 +31,7 @@ _ORDER_MATTERS = (
     "the verdict depends on the order of events at different nodes, and the times that would tell it"
     " are missing, ignored or go backwards"
 )
-_MAY_SKIP_STEP = (
-    "it succeeds without some step. Require all with --steps and an `end` without an argument, or name"
-    ' those that it needs, as in "arg": [true, ["pay"]]'
-)
+_MAY_SKIP_STEP = "it succeeds without a step that another saga has; name the steps with --steps"
 _ADVICE = {
     "out-of-order compensation": "If steps may be undone in any order, check"
     " all_or_compensated_any_order.",
@@ -76,12 +73,14 @@ class SagaJudge:
     ) -> None:
         self._sagas = recording.by_id
         self._skew = assumptions.skew
+        self._declared = frozenset(assumptions.steps)
         self._budget = budget
         self._observer: SagaEffects | SagaOnce = SagaOnce(is_delegated=True)
-        #: The steps that a success may need: the declared ones, or else those of any saga.
+        #: The steps that a success may need, if none are declared.
         self._steps: Sequence[Value] = ()
         if guarantee.declaration.name == "all_or_compensated":
-            self._steps = assumptions.steps or _list_steps(recording)
+            if not assumptions.steps:
+                self._steps = _list_steps(recording)
             self._observer = SagaEffects(
                 assumptions.steps,
                 is_ordered="any_order" not in guarantee.modifiers,
@@ -97,7 +96,7 @@ class SagaJudge:
 
     def judge(self, id: Value) -> Outcome:
         """See `Judge`."""
-        events = self._sagas[id]
+        events = list(map(self._name_needed_steps, self._sagas[id]))
         try:
             outcome = self._judge_events(id, events)
         except _TooManyOrdersError:
@@ -106,6 +105,12 @@ class SagaJudge:
         if not outcome.breach and _may_skip_step(events, self._steps):
             return outcome._replace(doubt=_MAY_SKIP_STEP)
         return outcome
+
+    def _name_needed_steps(self, event: Event) -> Event:
+        """As in a spec, a success that names no steps needs all the declared ones."""
+        if event.value is True and self._declared:
+            return event._replace(value=(True, self._declared))
+        return event
 
     def _schedule(self, events: Sequence[Event]) -> Schedule:
         """A crash ends no saga, so failures are left out."""
