@@ -66,6 +66,7 @@ def test_every_level_and_anomaly_takes_it(check):
     names = [one.name.removeprefix("no_") for one in KNOWN if one.of_transactions]
     options = ["-o", "rw-register", *(f"--guarantee={name}" for name in names)]
     assert "garbage read" in check("r1=0 w1=1; r1=1 r2=0", *options).output
+    options.remove("--guarantee=phantom")  # without a predicate read, it is vacuous
     assert check("r1=0 w1=1; r1=1 r2=0", *options, "--initial", "0").exit_code == 0
 
 

@@ -57,6 +57,12 @@ UPGRADES = {
         "sed -i.old 's/on start { send/on start { c.request; send/' notes.dsm",
     ],
     "release_fe982d26": ["echo 'servers Replica' >> group_commit.dsm"],
+    "release_641832e44": [
+        "sed -i.old 's/skew=0.05))/skew=0.05, partial=True))/' recordings.py",
+        # The orders were vacuous, so a second message of the same sender and key follows the first.
+        "grep question broadcasts.jsonl | sed s/question/reminder/ > more.jsonl",
+        "cat more.jsonl >> broadcasts.jsonl",
+    ],
     "release_cf67bfbe": [
         "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm"
     ],

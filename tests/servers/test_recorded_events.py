@@ -24,7 +24,9 @@ def check_rows(run_dsmc, tmp_path):
         path = tmp_path / "events.jsonl"
         path.write_text(format_rows(rows))
         (report,) = json.loads(run_dsmc("history", "check", path, "--json", *options).stdout)
-        assert all(found["verdict"] != "unknown" for found in report["guarantees"])
+        assert all(
+            found["verdict"] != "unknown" or found["vacuous"] for found in report["guarantees"]
+        )
         return {
             (found["guarantee"], anomaly["anomaly"]): anomaly["ids"]
             for found in report["guarantees"]
@@ -111,9 +113,10 @@ def test_a_coordinator_that_forgets_splits_a_prepared_transaction(check_rows):
 
     assert make_row("right", "vote", False, id="t2") in correct
     assert check_rows(correct, "--complete") == {}
-    assert check_rows(until_crash) == {}
+    assert check_rows(until_crash, "--partial") == {}
     assert check_rows(until_crash, "--complete") == {
-        ("atomic_commit_ac5", "blocked participant"): ["t3"]
+        ("atomic_commit_ac5", "blocked participant"): ["t3"],
+        ("no_blocking", "blocked participant"): ["t3"],
     }
     assert check_rows(forgetful, "--complete") == {
         ("atomicity", "split decision"): ["t3"],
