@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-_UNITS = {"us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "min": 60, "h": 3600}
+_UNITS = {"ns": 1e-9, "us": 1e-6, "ms": 1e-3, "s": 1, "": 1, "m": 60, "min": 60, "h": 3600}
 
 
 def parse_duration(text: str) -> float | None:

@@ -83,17 +83,21 @@ def parse_time(value: object, format: str = "", zones: Mapping[str, float] = ZON
     raise LineError(BAD_TIME, f"cannot read the timestamp {quote(value)}", help, value)
 
 
-def parse_nanoseconds(value: object) -> int:
-    """Parse a timestamp by its shape, and keep the digits that a float would lose. Raises `LineError`."""
+def parse_nanoseconds(value: object, format: str = "", zones: Mapping[str, float] = ZONES) -> int:
+    """Like `parse_time`, but keep the digits that a float would lose. Raises `LineError`."""
     text = as_text(value).strip()
-    if _NUMBER.fullmatch(text) and not _COMPACT.match(text):
-        return count_nanoseconds(text)
+    if _NUMBER.fullmatch(text):
+        if format in UNITS:
+            return int(Decimal(text).scaleb(9)) // int(UNITS[format])
+        if not format and not _COMPACT.match(text):
+            return count_nanoseconds(text)
 
     nanoseconds = 0
-    if digits := _BELOW_MICROSECONDS.search(text):
+    has_fraction = not format or re.search("[.,]%f", format)
+    if has_fraction and (digits := _BELOW_MICROSECONDS.search(text)):
         nanoseconds = int(digits[0][:3].ljust(3, "0"))
         value = text[: digits.start()] + text[digits.end() :]
-    return round(parse_time(value) * 1e6) * 1000 + nanoseconds
+    return round(parse_time(value, format, zones) * 1e6) * 1000 + nanoseconds
 
 
 def count_nanoseconds(number: str) -> int:

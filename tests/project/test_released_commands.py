@@ -28,6 +28,8 @@ def _accept(file, *lines):
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
+    ("release_c78c0539", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
+    ("release_cf67bfbe", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
     # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
     # entry appear only if the spec tells the clerks apart.
     ("release_c78c0539", "json_keys"): (

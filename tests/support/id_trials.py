@@ -212,6 +212,7 @@ def run_trial(seed, folder, shape="service"):
     by_id = LogChecker(
         job if shares else load_text(text.replace("Id[2]", "Id[1]").replace("Id[3]", "Id[1]")),
         complete=complete,
+        partial=not complete,
     )
     for _ in range(6 if shape == "database" else 2):  # that compiles slowly
         lines = simulate(whole.machine, rng, rng.randint(5, 12) * (1 if shape == "service" else 2))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice, product
+from itertools import chain, islice, product
 from pathlib import Path
 
 from dsmc.analyses.conformance.gaps import find_lost_batches, insert_lines
@@ -47,12 +47,13 @@ def check_logs(
     skew: float | str | None = None,
     limits: Limits = Limits(),  # noqa: B008
     complete: bool = False,
+    partial: bool = False,
 ) -> LogReport:
     """Check whether a run of a spec emits the events in some log files. Raises `SpecError` on bad input.
 
     `spec` is a file, or a job from `load`. Clocks differ by at most `skew`, which is a number of
     seconds or a duration such as "50ms". None or "any" ignores them. If the logs are `complete`, they
-    cover the whole run of every node and show every crash.
+    cover the whole run of every node and show every crash. If they are `partial`, ids may be unfinished.
     """
     skew = parse_skew(skew)
     name = (spec.name or spec.path.stem) if isinstance(spec, Job) else Path(spec).stem
@@ -63,7 +64,8 @@ def check_logs(
             report = LogReport(job.name or name, LogVerdict.UNKNOWN)
             refuse_static_doubts(job)
             paths = [logs] if isinstance(logs, str | Path) else list(logs)
-            report = LogChecker(job, complete=complete).check(paths, rules, skew, limits.states)
+            checker = LogChecker(job, complete=complete, partial=partial)
+            report = checker.check(paths, rules, skew, limits.states)
     except (LimitReached, MemoryError) as error:
         return report if report.files else replace(report, reason=stop_of(error))
     if cause_of(report.reason) is Cause.INTERRUPTED:
@@ -83,8 +85,11 @@ def take_only(jobs: Sequence[Job]) -> Job:
 class LogChecker:
     """A spec, compiled for checking logs. Raises `Mistakes`."""
 
-    def __init__(self, job: Job, *, complete: bool = False) -> None:
+    def __init__(self, job: Job, *, complete: bool = False, partial: bool = False) -> None:
+        if complete and partial:
+            raise ValueError("logs cannot be both complete and partial")
         self._complete = complete
+        self._partial = partial
         self._compile(job)
 
     def _compile(self, job: Job) -> None:
@@ -123,14 +128,58 @@ class LogChecker:
         with catch_stop() as caught:
             while self._lift_call_limits(report):
                 report = self._check_file_orders(logs, skew, max_states)
+            if report.conforms and report.violations:
+                report = self._try_other_readings(report, logs, max_states)
         if caught.reason:
             report = replace(report, violations=()).retract(caught.reason)
+        if cause_of(report.doubt) is Cause.INTERRUPTED:
+            report = report.retract(report.doubt)
+        if report.conforms and (doubt := self._explain_doubt(report)):
+            reason = f"the logs conform, but {doubt}"
+            report = replace(report, verdict=LogVerdict.UNKNOWN, reason=reason)
 
         if report.reason == NO_EVENTS and not rules:
             report = replace(report, reason=f"{NO_EVENTS}; map lines to events with `--rules`")
         report = replace(report, open_fields=tuple(list_open_fields(self._system, logs, loaded)))
         sharing = next((refusal.text for refusal in self._refusals if refusal.is_notable), "")
         return replace(report, sharing=report.sharing or sharing, seconds=time.monotonic() - began)
+
+    def _explain_doubt(self, report: LogReport) -> str:
+        """Return why conforming logs neither pass nor fail, or else the empty string."""
+        doubt = report.explain_open_properties()
+        if doubt or report.violations or self._complete or self._partial:
+            return doubt
+        unfinished = next(iter(report.ids.last_lines), "") if report.ids else ""
+        if id := unfinished or report.unfinished:
+            return (
+                f"{id} is unfinished; give --complete if no line was to follow, or else --partial"
+            )
+        return ""
+
+    def _try_other_readings(
+        self, first: LogReport, logs: Logs, max_states: int | None
+    ) -> LogReport:
+        """Given a violation, try the other orders of the files and the other mappings of the ids."""
+        readings = list(islice(self._list_readings(logs, first.skew), MOST_MAPPINGS + 1))
+        if len(readings) == 1:
+            return first
+        if len(readings) > MOST_MAPPINGS:
+            return replace(first, doubt="the files and their ids can be read in too many ways")
+        for reading in readings:
+            other = self._checker.check(reading, first.skew, max_states)
+            if other.passes:
+                return other
+            if other.doubt or not other.fails:
+                first = replace(first, doubt=other.doubt or other.reason)
+        return first
+
+    def _list_readings(self, logs: Logs, skew: float | None) -> Iterator[Logs]:
+        for joined in (logs, *logs.alternatives):
+            _, *other_mappings = list_mappings(self._checker.lowered, joined.guesses)
+            renumbered = (renumber(self._system, joined, mapping) for mapping in other_mappings)
+            for mapped in chain([joined], renumbered):
+                yield mapped
+                yield from _list_other_interleavings(mapped, skew)
 
     def _lift_call_limits(self, report: LogReport) -> bool:
         """Turn `ENDLESS` on where the logs need more than the default `CALLS`. Return whether they do."""

@@ -22,6 +22,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce, poll
 from dsmc.engine.machine import State
 from dsmc.frontend.lower import lower
+from dsmc.frontend.readings import StatedReading
 from dsmc.ir import system as y
 from dsmc.ir.history import UNDECIDED, Promise
 from dsmc.ir.protocol import Program
@@ -30,7 +31,7 @@ from dsmc.ir.protocol import Program
 _SECONDS = 30
 
 _NOT_REPEATED = "the run could not be repeated with its history"
-_TOO_HARD = "the history is too hard to decide"
+TOO_HARD = "the history is too hard to decide"
 
 
 class Judgement(NamedTuple):
@@ -47,9 +48,17 @@ class GuaranteeJudge:
     """Repeats the runs of a `plain` machine, whose `program` was lowered without the `promises`."""
 
     def __init__(
-        self, program: Program, promises: Sequence[Promise], plain: PythonMachine, choices: Choices
+        self,
+        program: Program,
+        promises: Sequence[Promise],
+        plain: PythonMachine,
+        choices: Choices,
+        readings: Sequence[StatedReading] = (),
     ) -> None:
-        self._program = replace(program, promises=tuple(promises))
+        promises = (*promises, *(stated.promise for stated in readings if stated.promise))
+        #: The program with the guarantees and their readings.
+        self.program = replace(program, promises=promises)
+        self._weaker = {stated.name: stated.requires for stated in readings}
         self._plain = plain
         self._plain_choices = choices
         self._names = [name_safety_part(promise) for promise in promises]
@@ -79,7 +88,7 @@ class GuaranteeJudge:
         repeated = Replay(states=[], positions=run.positions, steps=[])
         try:
             with enforce(_SECONDS):
-                self._follower = self._follower or _Follower(self._program, self._plain)
+                self._follower = self._follower or _Follower(self.program, self._plain)
                 self._follower.choices.copy_offers(self._plain_choices)
                 obstacle = self._follower.repeat(run, repeated)
         except LimitReached as error:
@@ -92,7 +101,7 @@ class GuaranteeJudge:
         if obstacle:
             reasons = dict.fromkeys(self._names, obstacle)
         else:
-            reasons = dict.fromkeys(self._list_undecided(repeated.states[-1]), _TOO_HARD)
+            reasons = dict.fromkeys(self._list_undecided(repeated.states[-1]), TOO_HARD)
         unchecked = [
             UncheckedProperty(name, reason)
             for name, reason in reasons.items()
@@ -103,7 +112,14 @@ class GuaranteeJudge:
     def _list_violations(self, run: Replay) -> list[tuple[y.Property, int]]:
         if not run.states:
             return []
-        return list(find_violations(self.machine, run, only=self._names))
+        found = list(find_violations(self.machine, run, only=self._names))
+        violated = {prop.name for prop, _ in found}
+        # The run of a weaker guarantee explains the violation of its readings too.
+        return [
+            (prop, length)
+            for prop, length in found
+            if violated.isdisjoint(self._weaker.get(prop.name, ()))
+        ]
 
     def _list_undecided(self, state: State) -> Iterator[str]:
         values = self.machine.decode(state)

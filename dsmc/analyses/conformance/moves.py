@@ -99,7 +99,7 @@ class Moves:
     A `guide` omits what it finds useless, so the moves prove nothing. Without one, they include every
     run. To be finite more often, they treat `copy_limit` copies of a message as unlimited, which adds runs.
     The actions whose numbers are in `omitted` are never taken, and `starts` replace the initial states.
-    A run takes only steps that it `allows`, and ends only at a point that it `accepts`.
+    A run takes only steps that it `allows` from their states, and ends only at a point that it `accepts`.
     If it `keeps_messages`, the bags are exact.
     """
 
@@ -115,7 +115,7 @@ class Moves:
         omitted: Container[int] = (),
         starts: Sequence[Start] | None = None,
         accepts: Callable[[Point], bool] = lambda _: True,
-        allows: Callable[[RawStep], bool] | None = None,
+        allows: Callable[[State, RawStep], bool] | None = None,
         keeps_messages: bool = False,
     ) -> None:
         self._timeline = timeline
@@ -243,7 +243,9 @@ class Moves:
                 add_steps(point.state, steps, scratch)
             except RangeError as error:
                 self.error = self.error or error.reason
-        return list(filter(self._allows, steps)) if self._allows else steps
+        if self._allows:
+            return [step for step in steps if self._allows(point.state, step)]
+        return steps
 
     def _strikes_next_message(self, step: RawStep, due: int) -> bool:
         """Does a fault reorder the messages to the due node, or strike the first in their queue?"""

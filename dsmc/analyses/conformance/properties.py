@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Container
+from collections.abc import Container, Iterator
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.frontend.guarantees import find_parts, is_temporal, list_properties
+from dsmc.frontend.readings import StatedReading, find_readings
 from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
@@ -20,6 +21,8 @@ class SelectedProperties(NamedTuple):
 
     safety: tuple[y.Property, ...]
     promises: tuple[Promise, ...]
+    #: The stricter readings of the `promises` that a single run can violate.
+    readings: tuple[StatedReading, ...]
     unchecked: tuple[UncheckedProperty, ...]
 
 
@@ -37,6 +40,7 @@ def select_properties(program: Program, omitted: Container[str]) -> SelectedProp
             safety.append(prop)
 
     promises = []
+    readings: dict[str, StatedReading] = {}
     for promise in program.promises:
         names = list_properties(program, promise)
         if _has_safety_part(program, promise):
@@ -45,10 +49,22 @@ def select_properties(program: Program, omitted: Container[str]) -> SelectedProp
                 reasons[safety_name] = _NOT_OF_EACH_ID
             else:
                 promises.append(promise)
+                readings |= {stated.name: stated for stated in _list_readings(program, promise)}
         reasons |= dict.fromkeys(names, _NOT_OF_STEPS)
 
-    unchecked = (UncheckedProperty(name, reason) for name, reason in reasons.items())
-    return SelectedProperties(tuple(safety), tuple(promises), tuple(unchecked))
+    unchecked = (
+        UncheckedProperty(name, reason, is_beyond_logs=reason == _NOT_OF_STEPS)
+        for name, reason in reasons.items()
+    )
+    return SelectedProperties(
+        tuple(safety), tuple(promises), tuple(readings.values()), tuple(unchecked)
+    )
+
+
+def _list_readings(program: Program, promise: Promise) -> Iterator[StatedReading]:
+    for stated in find_readings(program, promise):
+        if stated.promise and not stated.has_own_runs and _has_safety_part(program, stated.promise):
+            yield stated
 
 
 def _has_safety_part(program: Program, promise: Promise) -> bool:

@@ -58,6 +58,8 @@ class Violation(Frozen):
     trace: Trace
     #: If the ids were checked alone: all whose runs violate it. The trace is that of the first.
     ids: tuple[str, ...] = ()
+    #: If it is a stricter reading: the line of the spec that would skip it.
+    waiver: str = ""
 
 
 class UncheckedProperty(Frozen):
@@ -65,6 +67,8 @@ class UncheckedProperty(Frozen):
 
     name: str
     reason: str
+    #: Whether no log can violate it, as with liveness. Any other unchecked property leaves a doubt.
+    is_beyond_logs: bool = False
 
 
 class OpenField(Frozen):
@@ -153,11 +157,36 @@ class LogReport(Frozen):
     open_fields: tuple[OpenField, ...] = ()
     #: The properties on which `violations` is silent. It is empty unless the logs conform.
     unchecked: tuple[UncheckedProperty, ...] = ()
+    #: Why it is unknown whether another matching run avoids the `violations`.
+    doubt: str = ""
+    #: An id that has work left, if the ids were checked together.
+    unfinished: str = ""
 
     @property
     def conforms(self) -> bool:
         """Whether a complete run was found and replayed."""
         return self.verdict is LogVerdict.CONFORMS
+
+    @property
+    def passes(self) -> bool:
+        """Whether the logs conform, in a run that violates no property."""
+        return self.conforms and not self.violations
+
+    @property
+    def fails(self) -> bool:
+        """Whether no run emits the logs, or each one that does violates a property."""
+        return self.verdict is not LogVerdict.UNKNOWN and not self.passes
+
+    def explain_open_properties(self) -> str:
+        """Return why it is unknown whether some matching run satisfies all properties, if it is."""
+        if self.violations:
+            names = ", ".join(violation.name for violation in self.violations)
+            return (
+                self.doubt
+                and f"one matching run violates {names}, and another may not: {self.doubt}"
+            )
+        undecided = [prop.name for prop in self.unchecked if not prop.is_beyond_logs]
+        return f"{', '.join(undecided)} could not be checked" if undecided else ""
 
     @property
     def caveats(self) -> tuple[Caveat, ...]:
@@ -172,6 +201,8 @@ class LogReport(Frozen):
             return f"diverges at {self.unexplained[0].place}"
         if self.verdict is LogVerdict.UNKNOWN:
             return f"unknown: {self.reason}"
+        if self.violations:
+            return "violated: the logs conform, but every matching run violates a property"
         events = sum(file.matched for file in self.files)
         if self.ids and self.ids.skipped:
             return (
@@ -263,13 +294,15 @@ class LogReport(Frozen):
         if self.trace is not None and self.verdict is LogVerdict.DIVERGES:
             parts.append(["The run up to that line:", *_list_steps(self.trace)])
         for violation in self.violations:
-            title = f"warning: this run violates {violation.name}"
+            title = f"this run violates {violation.name}"
             if violation.place:
                 title += f" at {violation.place}"
             reasons = [f"  {reason}" for reason in violation.trace.reasons]
             if violation.ids:
                 title += f", for {_count(len(violation.ids), 'id')}: {_join_first(violation.ids)}"
             parts.append([title, *reasons, *_list_steps(violation.trace)])
+            if violation.waiver:
+                parts.append([f"help: if that is acceptable, write `{violation.waiver}`"])
         parts.append(self.describe_inputs())
 
         head, *rest = ("\n".join(part) for part in parts if part)

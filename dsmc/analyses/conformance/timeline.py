@@ -45,6 +45,8 @@ class Timeline:
     def __init__(self, system: System, logs: Logs, skew: float | None, count: int = 0) -> None:
         self.logs = logs
         self.skew = skew
+        #: The skew in nanoseconds, like the times. They are integers, so no rounding orders two lines.
+        self.margin = round((skew or 0) * 1e9)
         self._allow_cuts = False
         self._set_lines(system, [logs.entries.get(n, ()) for n in range(count or nodes(system))])
         #: The last line of each node's log, also if only some lines are selected.
@@ -60,7 +62,7 @@ class Timeline:
             if skew is not None:
                 earliest[-1] = max(earliest[-1], _find_silence(logs, node))
             self.earliest.append(earliest)
-            self.latest.append([time + (skew or 0) for time in latest])
+            self.latest.append([time + self.margin for time in latest])
         #: A guess at the real order of the lines, by node and position. No verdict depends on it.
         self.ranks = [self._rank(lines, is_one_file=len(logs.files) == 1) for lines in self.lines]
 
@@ -99,6 +101,7 @@ class Timeline:
         """Return a copy in which the times order nothing."""
         timeline = copy.copy(self)
         timeline.skew = None
+        timeline.margin = 0
         timeline.earliest = [[-math.inf] * (end + 1) for end in self.ends]
         timeline.latest = [[math.inf] * (end + 1) for end in self.ends]
         return timeline

@@ -9,11 +9,12 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.assumptions import list_assumptions, remove_unlogged_crashes
+from dsmc.analyses.conformance.avoiding import Avoidance, avoid_violations
 from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.decide import Decider, Finding, Outcome
 from dsmc.analyses.conformance.explain import NO_MESSAGE, Explainer, show_event
 from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
-from dsmc.analyses.conformance.guarantees import GuaranteeJudge
+from dsmc.analyses.conformance.guarantees import TOO_HARD, GuaranteeJudge
 from dsmc.analyses.conformance.guide import Advice, Guide
 from dsmc.analyses.conformance.late import explain_late_start, find_late_nodes
 from dsmc.analyses.conformance.moves import Point
@@ -32,6 +33,7 @@ from dsmc.analyses.conformance.report import (
 )
 from dsmc.analyses.conformance.slicing import lower_relaxed, slice_system
 from dsmc.analyses.conformance.timeline import Positions, Timeline
+from dsmc.analyses.conformance.vacuity import list_vacuous
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.caching import cached_property
@@ -45,9 +47,10 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude, keep_copies_apart
 from dsmc.frontend.project import Job
+from dsmc.frontend.readings import StatedReading
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
-from dsmc.ir.history import Promise
+from dsmc.ir.history import UNDECIDED, Promise
 from dsmc.ir.protocol import Program
 from dsmc.traces.model import CULPRIT, Tag, Trace
 from dsmc.traces.replay import lanes
@@ -65,6 +68,8 @@ _UNTRIED_VALUES = (
     "the logs do not fit with the logged values, but the spec computes with a choice whose other values"
     " are too many to try (D306); use a smaller range"
 )
+
+_TOO_MANY_VALUES = "a choice has too many values to try (D306)"
 
 
 class Result(NamedTuple):
@@ -84,20 +89,21 @@ class Lowered(NamedTuple):
     system: y.System
     #: The guarantees to judge on a matching run. The system lacks their observers.
     promises: tuple[Promise, ...] = ()
+    readings: tuple[StatedReading, ...] = ()
     unchecked: tuple[UncheckedProperty, ...] = ()
 
 
 def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] = ()) -> Lowered:
     """Lower a program with its safety properties, except the `omitted` ones."""
-    safety, promises, unchecked = select_properties(program, omitted)
+    safety, promises, readings, unchecked = select_properties(program, omitted)
     program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
     program = replace(program, watches_deadlines=False)  # a log cannot show an endless cycle
     system = lower(program)
     if complete:
         restricted = remove_unlogged_crashes(program, system)
         if restricted.faults != program.faults:
-            return Lowered(restricted, lower(restricted), promises, unchecked)
-    return Lowered(program, system, promises, unchecked)
+            return Lowered(restricted, lower(restricted), promises, readings, unchecked)
+    return Lowered(program, system, promises, readings, unchecked)
 
 
 def blame_clocks(report: LogReport) -> LogReport:
@@ -118,8 +124,7 @@ class SystemChecker:
         self.choices = Choices()
         lowered = lowered or lower_for_logs(unchosen(job), complete=complete)
         self._program = lowered.program
-        self._promises = lowered.promises
-        self._unchecked = lowered.unchecked
+        self._source = lowered
         system = lowered.system
         #: The system with its wide choices as written, and as the searches use it.
         self.lowered = system
@@ -142,10 +147,12 @@ class SystemChecker:
         #: Judges the guarantees on a matching run, if the spec has any that a run can violate.
         self.judge: GuaranteeJudge | None = None
         if lowered.promises:
-            self.judge = GuaranteeJudge(self._program, lowered.promises, self.machine, self.choices)
+            self.judge = GuaranteeJudge(
+                self._program, lowered.promises, self.machine, self.choices, lowered.readings
+            )
         #: Makes a guide that is tried before the system's own.
         self.advise: Callable[[SystemChecker, Timeline], Advice | None] = lambda *_: None
-        #: Revises the report on complete logs that a run emits, if that may have work left.
+        #: Revises the report on logs that a run emits, if that may have work left.
         self.finish: Callable[[SystemChecker, LogReport, Timeline, Replay], LogReport] | None = None
         self.names = [lane.name for lane in lanes(system)]
 
@@ -174,7 +181,7 @@ class SystemChecker:
     ) -> LogReport:
         """Add the verdict to a report. It is unknown if the clocks or a late start may be at fault."""
         report, run, _, unmerged = self.decide(report, timeline, max_states)
-        if run and report.conforms and self.complete and self.finish:
+        if run and report.conforms and self.finish:
             with catch_stop() as caught:
                 return self.finish(unmerged or self, report, timeline, run)
             return report.retract(caught.reason)
@@ -261,6 +268,8 @@ class SystemChecker:
                 report = replace(report, verdict=LogVerdict.CONFORMS)
                 if explains:
                     report = self._describe_run(report, timeline, run)
+                    if report.violations:
+                        report = self._confirm_violations(report, timeline, max_states)
             else:
                 doubt = ""
                 if may_lack_values:
@@ -292,18 +301,19 @@ class SystemChecker:
     @cached_property
     def _unmerged(self) -> SystemChecker:
         """The same checker, for a system in which each send adds a message."""
-        program = keep_copies_apart(self._program)
-        lowered = Lowered(program, lower(program), self._promises, self._unchecked)
+        return self._derive(keep_copies_apart(self._program))
+
+    def _derive(self, program: Program) -> SystemChecker:
+        lowered = self._source._replace(program=program, system=lower(program))
         return SystemChecker(self.job, complete=self.complete, lowered=lowered)
 
     def _make_decider(self, timeline: Timeline, max_states: int | None) -> Decider:
-        max_states = max_states or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
         can_count = not any(fault.name == "duplicate" for fault in self._program.faults)
         return Decider(
             self.machine,
             self.sliced,
             timeline,
-            max_states,
+            _limit_states(timeline, max_states),
             can_count=can_count,
             complete=self.complete,
         )
@@ -323,7 +333,46 @@ class SystemChecker:
                     for prop, length in judgement.violations
                 )
                 report = replace(report, unchecked=(*judgement.unchecked, *report.unchecked))
+        waivers = {stated.name: stated.waiver for stated in self._source.readings}
+        violations = [replace(found, waiver=waivers.get(found.name, "")) for found in violations]
         return replace(report, violations=tuple(violations))
+
+    def _confirm_violations(
+        self, report: LogReport, timeline: Timeline, max_states: int | None
+    ) -> LogReport:
+        """Given that one matching run has violations, find out whether another has none."""
+        with catch_stop() as caught:
+            run, doubt = self._observed.find_satisfying_run(timeline, max_states)
+            if run is None:
+                return replace(report, doubt=doubt)
+            satisfied = replace(report, violations=())
+            return self._observed.describe_steps(satisfied, run.steps, timeline.ends)
+        return replace(report, doubt=caught.reason)
+
+    @cached_property
+    def _observed(self) -> SystemChecker:
+        """The same checker, for a system that has the observers of the guarantees."""
+        return self._derive(self.judge.program) if self.judge else self
+
+    def find_satisfying_run(self, timeline: Timeline, max_states: int | None) -> Avoidance:
+        """Search for a matching run that violates no property of this system."""
+        max_states = _limit_states(timeline, max_states)
+        self.offer_values(timeline)
+        found = avoid_violations(self.machine, timeline, max_states)
+        if not found.run and not self.choices.is_exact:
+            if not self.choices.can_offer_all:
+                return Avoidance(doubt=_TOO_MANY_VALUES)
+            self.choices.offer_all()
+            found = avoid_violations(self.machine, timeline, max_states)
+        if found.run is None:
+            return found
+
+        if self._depends_on_merging(found.run):
+            return self._unmerged.find_satisfying_run(timeline, max_states)
+        values = self.machine.decode(found.run.states[-1])
+        if any(values[observer.variable] == UNDECIDED for observer in self.system.observers):
+            return Avoidance(doubt=TOO_HARD)
+        return found
 
     def describe_steps(
         self, report: LogReport, steps: Sequence[RawStep], ends: Positions
@@ -333,12 +382,13 @@ class SystemChecker:
             f"{origin.role} {origin.title} ({place(origin.span, self.system.file)})".strip()
             for origin in list_unexercised(self.system, steps)
         )
+        vacuous = list_vacuous(self._program, self._source.promises, self.machine, steps)
         return replace(
             report,
             verdict=LogVerdict.CONFORMS,
             steps=len(steps),
             unexercised=unexercised,
-            unchecked=self._unchecked,
+            unchecked=(*vacuous, *self._source.unchecked),
             assumptions=tuple(list_assumptions(self.system, steps, ends)),
         )
 
@@ -490,6 +540,10 @@ class SystemChecker:
                 Tag(None, lane, first.event, CULPRIT),
             ),
         )
+
+
+def _limit_states(timeline: Timeline, max_states: int | None) -> int:
+    return max_states or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
 
 
 def _draw_violation(

@@ -57,7 +57,7 @@ def check_code(
     *,
     steps: Mapping[str, Member] | None = None,
     state: Mapping[str, Member] | None = None,
-    faults: Collection[str] = (),
+    faults: Collection[str] | None = None,
     ignore: Collection[str] = (),
     compare: Collection[str] = (),
     unguarded: Collection[str] = (),
@@ -75,7 +75,7 @@ def check_code(
 
     `roles` builds the object of each node; the spec plays the other roles. `steps` gives the methods of
     actions, messages, callbacks and labels, and `state` the attributes that equal variables. Runs have
-    only the spec's `faults` of the given names. The messages and events in `ignore` are not compared.
+    the spec's faults, or those that `faults` names. The messages and events in `ignore` are not compared.
     `compare` may have "operations", which the code makes through `Node.stub`, and "guards", except those
     of the steps that are `unguarded`.
     A run has at most `depth` steps; by default it goes on while the spec has work left, for up to 1,000.
@@ -162,11 +162,18 @@ def _report_failure(
     return mismatch
 
 
-def _select_faults(job: Job, names: Collection[str]) -> list[FaultLine]:
-    """Return the job's fault lines of the named kinds. Raises `AdapterError` for any other name."""
+def _select_faults(job: Job, names: Collection[str] | None) -> list[FaultLine]:
+    """Return the job's faults of the named kinds, or all. Raises `AdapterError` if a test cannot do one."""
     lines = list_faults(job)
     declared = {line.kind for line in lines}
     available = [name for name in PERFORMABLE if name in declared]
+    if names is None:
+        if inner := sorted(declared.difference(available)):
+            raise AdapterError(
+                f"`{inner[0]}` acts inside a step, so a test cannot perform it;"
+                f" write `faults={available}`"
+            )
+        return lines
     for name in names:
         if name not in available:
             choices = ", ".join(available) or "none"

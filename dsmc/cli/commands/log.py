@@ -36,8 +36,6 @@ if TYPE_CHECKING:
     from dsmc.analyses.conformance.report import LogReport
     from dsmc.frontend.project import Job
 
-_CODES = {"conforms": OK, "diverges": SURPRISE, "unknown": LIMIT}
-
 
 def _parse_skew(_: click.Context, __: click.Parameter, value: str) -> float | None:
     from dsmc.analyses.conformance.skew import parse_skew
@@ -89,6 +87,11 @@ def log() -> None:
     is_flag=True,
     help="The logs cover the whole run of every node, and show every crash.",
 )
+@click.option(
+    "--partial",
+    is_flag=True,
+    help="The system was still at work when the logs ended, so accept unfinished ids.",
+)
 @max_states("check")
 @MAX_TIME
 @MAX_MEMORY
@@ -110,6 +113,7 @@ def check(
     rules: str | None,
     skew: float | None,
     complete: bool,
+    partial: bool,
     max_states: int | None,
     out: Path | None,
     junit: Path | None,
@@ -118,8 +122,8 @@ def check(
 ) -> None:
     """Check that some run of the spec in FILE emits the events in LOGS.
 
-    Each of LOGS holds the lines of one node or of several; - is standard input. Exits with 0 if the
-    logs conform, 1 if they diverge, and 3 if that is unknown.
+    Each of LOGS holds the lines of one node or of several; - is standard input. Exits with 0 if such a
+    run satisfies the spec's properties, 1 if none does or the logs diverge, and 3 if that is unknown.
     """
     from dsmc.analyses.conformance.api import LogChecker, take_only
     from dsmc.base.diagnostics import Mistakes
@@ -127,6 +131,8 @@ def check(
     from dsmc.reports.basis import Basis
     from dsmc.reports.commands.log import build_section, render_report, write_junit
 
+    if complete and partial:
+        raise click.UsageError("--complete cannot be combined with --partial")
     pictures = Pictures(out)
     page = Page()
     results: list[tuple[LogReport, Basis]] = []
@@ -135,7 +141,7 @@ def check(
         try:
             with catch_stop() as caught:
                 refuse_static_doubts(take_only(jobs))
-                checker = LogChecker(take_only(jobs), complete=complete)
+                checker = LogChecker(take_only(jobs), complete=complete, partial=partial)
                 # A log may leave the bounds of the search.
                 basis = Basis(replace(checker.evaluate_configuration(), bounds=()))
                 report = checker.check(logs, rules, skew, max_states)
@@ -161,7 +167,9 @@ def check(
     if page.wanted:
         page.sections.append(build_section(report, basis))
     write_all(lambda: write_junit(junit, job, report), page.write, pictures.end)
-    sys.exit(_CODES[report.verdict])
+    if report.fails:
+        sys.exit(SURPRISE)
+    sys.exit(OK if report.passes else LIMIT)
 
 
 def write_pictures(job: Job, report: LogReport, folder: Path, extensions: Sequence[str]) -> str:

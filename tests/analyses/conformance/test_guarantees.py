@@ -51,11 +51,11 @@ CHARGED = {"node": "Bank", "event": "charged"}
 
 @pytest.fixture
 def check_log(spec, tmp_path):
-    def check(text, lines):
+    def check(text, lines, verdict="conforms", **options):
         log = tmp_path / "run.jsonl"
         log.write_text("".join(json.dumps(line) + "\n" for line in lines))
-        report = dsmc.check_logs(spec(text), log)
-        assert report.conforms, str(report)
+        report = dsmc.check_logs(spec(text), log, **options)
+        assert report.verdict == verdict, str(report)
         return report
 
     return check
@@ -84,12 +84,12 @@ def test_a_guarantee_is_judged_on_the_matching_run(check_log):
     assert "step 1 took effect twice" in str(report)
 
 
-def test_a_violated_guarantee_keeps_the_exit_code(run_dsmc, spec, tmp_path):
+def test_a_violated_guarantee_fails_the_check(run_dsmc, spec, tmp_path):
     log = tmp_path / "run.jsonl"
     log.write_text(f"{json.dumps(CHARGED)}\n" * 2)
     result = run_dsmc("log", "check", spec(CHARGES), str(log), "--json")
     (report,) = json.loads(result.stdout)
-    assert result.exit_code == 0
+    assert result.exit_code == 1
     assert [violation["name"] for violation in report["violations"]] == ["all_or_compensated"]
     assert [prop["name"] for prop in report["unchecked"]] == ["all_or_compensated_at_rest"]
 
@@ -160,7 +160,7 @@ def test_every_violating_id_is_named(check_log):
     ids=["order of ids", "count of ids", "one saga for all", "event that counts ids"],
 )
 def test_a_property_of_several_ids_is_named(check_log, text, name):
-    report = check_log(text, log_orders(10))
+    report = check_log(text, log_orders(10), "unknown")
     assert report.ids.conforming == 10
     assert list_unchecked(report)[name] == "the ids are checked one at a time"
 
@@ -172,7 +172,7 @@ def test_an_ill_formed_history_is_named(check_log):
     role Peer { action post { b.send(1); b.deliver(1); emit sent } }
     guarantee no_duplication(b)
     """
-    report = check_log(text, [{"event": "sent"}] * 2)
+    report = check_log(text, [{"event": "sent"}] * 2, "unknown")
     assert "range error" in list_unchecked(report)["no_duplication"]
 
 
@@ -181,8 +181,87 @@ def test_a_limit_leaves_a_guarantee_unchecked(check_log, monkeypatch):
         raise LimitReached("time", 30)
 
     monkeypatch.setattr(guarantees, "poll", stop)
-    report = check_log(CHARGES, [CHARGED, CHARGED])
+    report = check_log(CHARGES, [CHARGED, CHARGED], "unknown")
     assert list_unchecked(report)["all_or_compensated"] == "the limit of 30 seconds was reached"
+
+
+SHARDS = """
+event voted(yes: bool)
+event decided
+history k: commit<Shard>
+role Shard[2] {
+  var has_voted: bool = false
+  action vote(yes in bool) when not has_voted { has_voted := true; k.vote(yes); emit voted(yes) }
+  action decide when has_voted { k.decide(true); emit decided }
+}
+guarantee atomicity(k)
+"""
+
+
+def log_shards(*votes):
+    for number, vote in enumerate(votes, 1):
+        yield {"node": f"Shard.{number}", "event": "voted", "yes": vote, "time": number}
+        yield {"node": f"Shard.{number}", "event": "decided", "time": number}
+
+
+def test_a_violation_counts_only_if_every_matching_run_has_one(check_log):
+    assert check_log(SHARDS, log_shards(True, True)).passes
+    assert check_log(SHARDS, log_shards(True, False)).fails
+    assert check_log(SHARDS, log_shards(True, True), skew=0).fails
+
+
+def test_a_violation_that_another_run_may_avoid_is_unknown(check_log):
+    text = """
+    event charged
+    role Bank {
+      var count: 0..2 = 0
+      var noise: 0..999 = 0
+      action charge when count < 2 { count += 1; emit charged }
+      action drift when noise < 999 { noise += 1 }
+    }
+    invariant once { Bank.count <= 1 }
+    """
+    assert check_log(text, [CHARGED] * 2).fails
+    report = check_log(text, [CHARGED] * 2, "unknown", limits=dsmc.Limits(states=100))
+    assert "one matching run violates once" in report.reason
+
+
+def test_a_stricter_reading_is_judged_unless_it_is_excused(check_log):
+    text = CHARGES.replace("s[shop].step(1)", "s[shop].compensate(1)").replace(
+        "s[self].begin", "s[self].begin; s[self].step(1)"
+    )
+    report = check_log(text, [CHARGED] * 2)
+    assert list_violations(report) == {"exactly_once": 2}
+    assert "write `guarantee all_or_compensated(s) excuses exactly_once`" in str(report)
+    assert check_log(f"{text.rstrip()} excuses exactly_once", [CHARGED] * 2).passes
+
+
+def test_a_guarantee_that_judges_nothing_is_unknown(check_log):
+    report = check_log(SHARDS, list(log_shards(True))[:1], "unknown")
+    assert list_unchecked(report)["atomicity"] == "it is vacuous, since no node decides"
+
+
+@pytest.mark.parametrize("text", [SYMBOLS, "network fifo\n" + SYMBOLS], ids=["alone", "together"])
+def test_an_unfinished_id_is_unknown_unless_the_logs_are_partial(check_log, text):
+    lines = list(log_orders(2))[:-1]
+    assert "unfinished" in check_log(text, lines, "unknown").reason
+    assert check_log(text, lines, partial=True).passes
+
+
+def test_a_property_of_a_few_ids_is_judged_on_all_together(check_log):
+    assert check_log(SYMBOLS + "invariant few { Shop.seen.len < 2 }", log_orders(2)).fails
+    assert check_log(SYMBOLS + "invariant few { Shop.seen.len < 2 }", log_orders(1)).passes
+
+
+@pytest.mark.parametrize("form", ['"2026-03-04T05:06:07.0000000%dZ"', "1772600767.0000000%d"])
+def test_nanoseconds_order_two_lines(spec, tmp_path, form):
+    for charged_at, conforms in ((10, False), (95, True)):
+        log = tmp_path / "run.jsonl"
+        log.write_text(
+            f'{{"node": "Shop", "event": "placed", "order": 1, "time": {form % 90}}}\n'
+            f'{{"node": "Bank", "event": "charged", "order": 1, "time": {form % charged_at}}}\n'
+        )
+        assert dsmc.check_logs(spec(SYMBOLS), log, skew=0, complete=True).conforms == conforms
 
 
 def test_a_symbol_names_a_saga(checked):

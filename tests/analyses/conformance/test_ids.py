@@ -52,7 +52,7 @@ RESTARTS = (
 
 @functools.cache
 def compile_spec(text, complete=False):
-    return LogChecker(load_text(text), complete=complete)
+    return LogChecker(load_text(text), complete=complete, partial=not complete)
 
 
 @pytest.fixture

@@ -65,7 +65,8 @@ def began(node, round=1, **rest):
 
 
 def summarise(logs):
-    return [(e.node, e.event, e.values, e.time) for es in logs.entries.values() for e in es]
+    entries = [entry for lines in logs.entries.values() for entry in lines]
+    return [(e.node, e.event, e.values, e.time and e.time / 10**9) for e in entries]
 
 
 def reject(read, *args, **options):
@@ -102,7 +103,7 @@ def test_every_way_to_save_a_log_gives_the_same_entries(read, text):
     assert summarise(logs) == [(0, "asked", (1, 2), 2), (1, "began", (1,), 1)]
     assert logs.ids == {0: "tm", 1: "x", 2: "y"}
     (file,) = logs.files
-    assert (file.matched, file.skipped, file.end, file.undeclared) == (2, 1, 9, ("gossip",))
+    assert (file.matched, file.skipped, file.end, file.undeclared) == (2, 1, 9 * 10**9, ("gossip",))
 
 
 def test_standard_input(read, monkeypatch):
@@ -123,7 +124,7 @@ saw = { match = 'saw (?P<peer>\w+)', fields = { node = "peer" } }
     texts = "round 3", "round 2, dry run", "first\xa0round", "next round", "round 0", "saw w1"
     log = "".join(f"1970/01/01 00:00:0{n} [\x1b[32mw2\x1b[0m] {t}\n" for n, t in enumerate(texts))
     logs = read(log.encode() + b"\n  at caf\xe9.py\n", rules)
-    assert [(e.values, e.time, e.line) for e in logs.entries[2]] == [
+    assert [(e.values, e.time / 10**9, e.line) for e in logs.entries[2]] == [
         ((3,), 0, 1), ((1,), 2, 3), ((None,), 3, 4), ((4,), 4, 5), ((1,), 5, 6),
     ]  # fmt: skip
     assert logs.files[0].skipped == 2

@@ -223,7 +223,7 @@ def test_an_ambiguous_zone_matters_only_with_clocks(check):
     assert "times are ignored" in str(check(log))
     with pytest.raises(SpecError, match=r"zones\.CST"):
         check(log, skew=1)
-    assert check(log, "zones.CST = 8", skew=1).files[0].end == 1741064767 - 8 * 3600
+    assert check(log, "zones.CST = 8", skew=1).files[0].end == (1741064767 - 8 * 3600) * 10**9
 
 
 def test_a_report_is_short_and_has_no_runner_commands(check):

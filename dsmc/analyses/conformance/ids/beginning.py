@@ -109,7 +109,7 @@ class Beginning:
         """Does the id appear soon after the logs begin, and fit once earlier lines are added?"""
         first_line = min(self._list_lines(id))
         reach = self._reaches.get(first_line.event, self._longest_reach)
-        gaps = self._find_fitting_gaps(id, reach, margin=self._split.whole.skew or 0)
+        gaps = self._find_fitting_gaps(id, reach, margin=self._split.whole.margin)
         if not gaps:
             return False
         if not self._looks_new(id):
@@ -132,7 +132,9 @@ class Beginning:
         for id in failing:
             first_rank = self._split.spans[id].first
             is_early = first_rank <= self._start + self._longest_reach
-            just_before = math.nextafter(first_rank, -math.inf)
+            # Ranks are nanoseconds or line numbers, or else fractions of a log.
+            is_whole = isinstance(first_rank, int)
+            just_before = first_rank - 1 if is_whole else math.nextafter(first_rank, -math.inf)
             gaps = [Gap(node, until=just_before) for node in self._open_nodes]
             if is_early and self._fits(id, gaps) and not self._looks_new(id):
                 count += 1
@@ -163,7 +165,7 @@ class Beginning:
     def _may_fit(self, id: int) -> bool:
         """Could the id fit with any earlier lines? An early id gets the benefit of the doubt."""
         skew = self._split.whole.skew
-        gaps = self._list_gaps(id, margin=skew or 0)
+        gaps = self._list_gaps(id, margin=self._split.whole.margin)
         fits = self._fits(id, gaps)
         if fits:
             return True

@@ -33,6 +33,7 @@ from dsmc.analyses.conformance.report import (
     LogReport,
     LogVerdict,
     UncheckedProperty,
+    Violation,
 )
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import (
@@ -494,7 +495,20 @@ class _Check:
         report = self._single.describe_steps(self._report, merger.steps, tuple(line_counts))
         assumptions = (*self._list_assumptions(), *report.assumptions)
         report = replace(report, assumptions=assumptions)
-        return self._judge_properties(report, merger.judge.violating)
+        report = self._judge_properties(report, merger.judge.violating)
+        ids = sorted(self._split.ids)
+        is_small = max(len(ids), self._spec.declared) <= _CLUSTER
+        if is_small and report.explain_open_properties() and not self._skipped:
+            # The runs of single ids do not decide the properties, but that of all ids may.
+            together = self._check_as_declared(ids)
+            if together.conforms:
+                report = replace(
+                    report,
+                    violations=together.violations,
+                    doubt=together.doubt,
+                    unchecked=together.unchecked,
+                )
+        return report
 
     def _check_together(self, ids: Sequence[int], stuck: Entry) -> LogReport:
         """Search the system with all ids, if they are few enough. Merging their scripts got `stuck`."""
@@ -590,20 +604,37 @@ class _Check:
             owners[name] += (id for id in self._scripts if id in further)
 
         violations = []
+        doubts = []
         unchecked = dict(judge.unchecked)
         for name, ids in owners.items():
-            drawn = self._describe_group(ids[:1]).violations
-            violation = next((violation for violation in drawn if violation.name == name), None)
+            violation, doubt = self._confirm_violation(name, ids)
             if violation is None:
                 unchecked[name] = UncheckedProperty(name, _NOT_CONFIRMED)
                 continue
             unchecked.pop(name, None)
+            doubts.append(doubt)
             # If the lines without an id violate it, the runs of all ids do too.
             named = () if COMMON in ids else tuple(map(self._name_id, ids))
             violations.append(replace(violation, ids=named))
         return replace(
-            report, violations=tuple(violations), unchecked=(*unchecked.values(), *report.unchecked)
+            report,
+            violations=tuple(violations),
+            doubt=doubts[0] if doubts and all(doubts) else "",
+            unchecked=(*unchecked.values(), *report.unchecked),
         )
+
+    def _confirm_violation(self, name: str, ids: list[int]) -> tuple[Violation | None, str]:
+        """Return the violation of the first id that has no satisfying run alone, and any doubt of that.
+
+        The ids before it are removed from the list.
+        """
+        for id in ids[:_MOST_SUSPECTS]:
+            report = self._describe_group([id])
+            for violation in report.violations:
+                if violation.name == name:
+                    return violation, report.doubt
+            ids.remove(id)
+        return None, ""
 
     def _count_ids(self) -> IdCounts:
         """Count the ids by their outcome, and cite the last line of each unfinished one."""

@@ -217,7 +217,7 @@ class _WorkFilter:
 def finish_together(
     job: Job, checker: SystemChecker, report: LogReport, timeline: Timeline, run: Replay
 ) -> LogReport:
-    """Fail complete logs, whose ids were checked together, if one of these has work left."""
+    """Report an id that has work left, if the ids were checked together. Complete logs then fail."""
     id_fields = list_id_fields(job)
     if not id_fields:
         return report
@@ -230,10 +230,14 @@ def finish_together(
         other_end = finisher.search_end(timeline, like=run).found
         if other_end is None:
             id = work.list_emitted_ids(event)[0]
+            if not checker.complete:
+                return replace(report, unfinished=id.name)
             is_proved = finisher.cannot_finish(timeline)
             return finisher.blame(report, id.name, work.last_lines[id], event, is_proved=is_proved)
         end = other_end.state
 
+    if not checker.complete:
+        return replace(report, unfinished=work.in_progress)
     if work.in_progress:
         report = assume_in_progress(report, work.in_progress)
     if end in finisher.endless or work.has_anonymous:

@@ -156,7 +156,7 @@ class Scripter:
             timeline.force_first_node(first),
             starts=[(state, ())],
             omitted=self._interrupted,
-            allows=lambda step: self.ownership.find_slot(step) not in taken,
+            allows=lambda _, step: self.ownership.find_slot(step) not in taken,
         )
         return Script(run, parts, is_whole=False) if run else None
 

@@ -23,8 +23,9 @@ from dsmc.base.timestamps import DEFAULT_DATE
 #: The date or the number that rotation puts in the name of a file.
 DATE = re.compile(r"[._-]20\d\d-?[01]\d-?[0-3]\d(?:[T_.-]?\d)*(?=(?:\.[A-Za-z]+)?$)")
 _NUMBER = re.compile(r"\.(\d{1,3})$")
-_HOUR = 3600
-_DAY = 86400
+#: In nanoseconds, like the times of lines.
+_HOUR = 3600 * 10**9
+_DAY = 24 * _HOUR
 
 
 class _FileName(NamedTuple):
@@ -101,7 +102,7 @@ def _list_next(
     times = [time for index in heads if (time := entries[index].time) is not None]
     if skew is None or not times:
         return heads
-    latest = min(times) + skew
+    latest = min(times) + round(skew * 1e9)
     *others, given = heads
     allowed = [index for index in others if (entries[index].time or -math.inf) <= latest]
     return [*allowed, given]
@@ -146,6 +147,8 @@ def _may_follow(before: float | None, after: float | None) -> bool:
     if before is None or after is None or before <= after:
         return True
     # A time without a date or a year wraps round to the default date.
-    has_wrapped = 0 <= after - DEFAULT_DATE.timestamp() < _DAY and before - after > _DAY / 2
+    has_wrapped = (
+        0 <= after - int(DEFAULT_DATE.timestamp()) * 10**9 < _DAY and before - after > _DAY / 2
+    )
     is_end_of_summer_time = after % _DAY < 4 * _HOUR and before - after <= _HOUR
     return has_wrapped or is_end_of_summer_time

@@ -12,6 +12,7 @@ from dsmc.analyses.conformance.reading.envelopes import has_dropped, has_envelop
 from dsmc.analyses.conformance.reading.records import (
     MISSING,
     Record,
+    WrittenFloat,
     is_json,
     look_up,
     split_json,
@@ -30,7 +31,7 @@ from dsmc.base.line_errors import (
     quote,
 )
 from dsmc.base.source import Source
-from dsmc.base.timestamps import parse_time
+from dsmc.base.timestamps import parse_nanoseconds
 from dsmc.ir import types as t
 from dsmc.ir.system import EventDecl
 
@@ -47,7 +48,7 @@ class Match(NamedTuple):
     offset: int
     text: str
     id: str
-    time: float | None
+    time: int | None
     event: EventDecl
     values: tuple[Any, ...]
     cut: int | None
@@ -106,7 +107,7 @@ class MatchedFile:
         self.matches: list[Match] = []
         self.skipped = 0
         #: The latest timestamp.
-        self.end: float | None = None
+        self.end: int | None = None
         self.undeclared: set[str] = set()
         #: The offsets of the records that are cut short, and of other places where data may be lost.
         self.cuts: list[int] = []
@@ -197,7 +198,7 @@ class MatchedFile:
         """Return whether a record is the last line of a text log, and lacks its line break."""
         return record.is_text and record.offset + len(record.text) == len(self.source.text)
 
-    def _extend_to(self, time: float | None) -> None:
+    def _extend_to(self, time: int | None) -> None:
         if time is not None and (self.end is None or time > self.end):
             self.end = time
 
@@ -288,12 +289,13 @@ class MatchedFile:
             raise LineError(BAD_NODE, f"this event has no node under the key {quote(key)}")
         return id
 
-    def _read_time(self, data: object, groups: dict[str, Any]) -> float | None:
+    def _read_time(self, data: object, groups: dict[str, Any]) -> int | None:
         """Return the time of a record. It may be absent only if the rules give no key for it."""
         key = self._rules.get_key("time")
         value = groups.get("time") or look_up(data, key)
         if value is not MISSING and value is not None:
-            return parse_time(value, self._rules.time_format, self._rules.zones)
+            exact = value.text if isinstance(value, WrittenFloat) else value
+            return parse_nanoseconds(exact, self._rules.time_format, self._rules.zones)
         if "time" in self._rules.keys:
             raise LineError(BAD_TIME, f"this event has no timestamp under the key {quote(key)}")
         return None

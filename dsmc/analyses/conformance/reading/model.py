@@ -10,7 +10,7 @@ class Entry(Frozen):
     """A log line that is an event. `node` is an ordinal among all nodes.
 
     `values` has a value for each field of the event, or None where the log leaves the field open.
-    `time` is in seconds, and `text` is the line's message with control characters escaped.
+    `time` is in nanoseconds, and `text` is the line's message with control characters escaped.
     `cut` is the field whose number is the last thing in its file, and so may have lost digits.
     """
 

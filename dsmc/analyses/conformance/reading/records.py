@@ -32,7 +32,16 @@ def _poll_at_object(data: dict[str, Any]) -> dict[str, Any]:
     return data
 
 
-DECODER = json.JSONDecoder(object_hook=_poll_at_object, parse_int=parse_integer)
+class WrittenFloat(float):
+    """A JSON number with its text. A timestamp has more digits than a float keeps."""
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+
+DECODER = json.JSONDecoder(
+    object_hook=_poll_at_object, parse_int=parse_integer, parse_float=WrittenFloat
+)
 
 
 class Record(NamedTuple):

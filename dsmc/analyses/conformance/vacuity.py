@@ -1,0 +1,65 @@
+"""Finds the guarantees to which a matching run gives nothing to judge."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
+from itertools import chain
+
+from dsmc.analyses.conformance.properties import name_safety_part
+from dsmc.analyses.conformance.raw import get_marks
+from dsmc.analyses.conformance.report import UncheckedProperty
+from dsmc.backends.observing import build_event
+from dsmc.backends.python.events import Recorded
+from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.base.frozen import replace
+from dsmc.frontend.guarantees import find_history, find_parts, list_methods
+from dsmc.histories.declarations import Need
+from dsmc.histories.observing.observers import HistoryEvent
+from dsmc.histories.vacuity import explain_vacuity
+from dsmc.ir.history import History, Promise
+from dsmc.ir.protocol import Program
+
+
+def list_vacuous(
+    program: Program, promises: Iterable[Promise], machine: PythonMachine, steps: Sequence[RawStep]
+) -> Iterator[UncheckedProperty]:
+    """Yield each guarantee of which no clause has the events that it needs in some steps."""
+    for promise in promises:
+        history = find_history(program, promise)
+        runs = partial(_observe, history, machine, steps)
+        reasons = [
+            explain_vacuity((_name_methods(need, history) for need in part.needs), runs)
+            for part in find_parts(program, promise)
+        ]
+        if all(reasons):
+            yield UncheckedProperty(name_safety_part(promise), reasons[0])
+
+
+def _name_methods(need: Need, history: History) -> Need:
+    """Return a need that names its methods, such as those of the object that have a result."""
+    methods = need.methods or tuple(list_methods(need, history))
+    return replace(need, methods=methods, after=need.after and _name_methods(need.after, history))
+
+
+def _observe(
+    history: History, machine: PythonMachine, steps: Iterable[RawStep]
+) -> Iterator[Iterable[HistoryEvent]]:
+    """Yield the one run of a history's events."""
+    prefix = f"{history.name}."
+    recording = (
+        step for step in steps if any(text.startswith(prefix) for *_, text in get_marks(step))
+    )
+    of_steps = (machine.decode_step(step).events for step in recording)
+    events = chain.from_iterable(chain(machine.starts.values(), of_steps))
+    yield (
+        _translate(event, history)
+        for event in events
+        if isinstance(event, Recorded) and event.text.startswith(prefix)
+    )
+
+
+def _translate(event: Recorded, history: History) -> HistoryEvent:
+    method = event.text.removeprefix(f"{history.name}.")
+    observed = build_event(history, event.kind, method, event.types, event.values)
+    return replace(observed, method=method)  # an observer may know it by another name
