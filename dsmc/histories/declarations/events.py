@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from functools import partial
 
+from dsmc.base.frozen import replace
 from dsmc.histories.declarations.model import (
     LASTING_PARTITION,
     Declaration,

@@ -153,7 +153,9 @@ def test_every_violating_id_is_named(check_log):
         (SYMBOLS + "invariant few { Shop.seen.len < 2 }", "few"),
         (SYMBOLS.replace("(self, o)", "self").replace("(Shop, o)", "Shop"), "all_or_compensated"),
         (
-            SYMBOLS.replace("s[(self, o)].begin", "s[(self, o)].end(seen != {o})"),
+            SYMBOLS.replace(
+                "s[(self, o)].begin", "s[(self, o)].begin; s[(self, o)].end(seen != {o})"
+            ),
             "all_or_compensated",
         ),
     ],

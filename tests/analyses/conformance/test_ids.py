@@ -646,7 +646,7 @@ def test_a_violation_that_needs_the_step_of_another_id_is_not_passed_over(check)
         "invariant p { forall o in Order: Shop.is_late implies o not in Shop.open }",
     )
     report = check(text, "Shop opened a, Shop hurried b")
-    assert [prop.name for prop in report.unchecked] == ["p"]
+    assert [violation.name for violation in report.violations] == ["p"]
 
 
 def test_verdicts_by_id_agree_with_the_whole_system(tmp_path):
