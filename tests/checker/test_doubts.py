@@ -106,15 +106,23 @@ def test_a_doubt_about_a_guarantee_counts_only_if_that_is_selected(
     assert run_dsmc("check", path, "-p", selected).exit_code == exit_code
 
 
-@pytest.mark.parametrize(("crash", "codes"), [("", []), ("between steps", ["D865"])])
-def test_a_search_clears_writes_that_a_recovery_ignores(spec, crash, codes):
+@pytest.mark.parametrize(
+    ("target", "crash", "codes"),
+    [
+        ("staged", "", []),
+        ("rows", "between steps", ["D865"]),
+        ("staged", "when self.rows[1] == 0", ["D865"]),
+    ],
+)
+def test_a_search_clears_writes_that_a_recovery_ignores(spec, target, crash, codes):
     text = f"""history tx: transactions<1..2, 0..1> = 0
     role Store {{
       stable staged: map<1..2, 0..1>
       stable rows: map<1..2, 0..1>
-      on start {{
+      process {{
         tx.begin
-        for k in 1..2 {{ atomic {{ tx.write(k, 1); staged[k] := 1 }} }}
+        atomic {{ tx.write(1, 1); staged[1] := 1; {target}[1] := 1 }}
+        atomic {{ tx.write(2, 1); staged[2] := 1; {target}[2] := 1 }}
         atomic {{ rows := staged; tx.commit }}
       }}
       on restart {{ tx.recover(rows) }}

@@ -100,7 +100,7 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
     if program.histories:
         from dsmc.frontend.pitfalls import recovery, rows, saga_begins, sagas
 
-        yield from recovery.check_writes(program)
+        yield from recovery.check_writes(program, written)
         yield from map(Suspect, rows.check_missing_rows(program))
         yield from map(Suspect, sagas.check_placement(program))
         yield from map(Suspect, saga_begins.check_begins(written))
