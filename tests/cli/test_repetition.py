@@ -117,7 +117,7 @@ def test_remarks_name_their_spec(run):
     Path("b.dsm").write_text(f"spec bank\n{text}{MODEL}")
     output = run(f"spec shop\n{text}", "test --markdown s.md b.dsm").stdout
     assert "\nnote: bank: x, y; shop, in all 2 models: all_or_compensated holds, but" in output
-    assert "\nFAILED bank: m: exactly_once: " in output
+    assert "FAILED bank: m: exactly_once violated" in output
     assert "- bank: x, y; shop, in all 2 models: " in Path("s.md").read_text()
 
 
