@@ -43,10 +43,22 @@ PREPARATIONS = {
     # These passed beside a vacuous property or a violated reading, which a model must now accept.
     ("release_d6a2fc16", "vacuous_guarantee"): _accept("idle.dsm", "linearizable vacuous"),
     ("release_d6a2fc16", "vacuity_error"): _accept("idle.dsm", "linearizable vacuous"),
+    ("release_d6a2fc16", "json_keys_check"): _accept("idle.dsm", "linearizable vacuous"),
+    ("release_246d402c", "enabled"): _accept("enabled.dsm", "top_level vacuous"),
+    ("release_246d402c", "new_report_keys"): (
+        "echo 'model m { expect running vacuous }' >> warned.dsm"
+    ),
+    ("release_311e706a", "notation"): _accept("notation.dsm", "literals vacuous", "powers vacuous"),
+    ("release_33818787", "transaction_events"): (
+        "sed -i.old '/^model calm/s/ }/; expect serializable vacuous; expect durability vacuous }/'"
+        " halves.dsm"
+    ),
     ("release_494818c6", "excuses"): _accept("undecided.dsm", "atomicity excuses no_blocking"),
     ("release_33818787", "caveats"): _accept(
         "loose.dsm", "all_or_compensated excuses exactly_once", "calm vacuous"
     ),
+    # The run of a violated reading is now written beside the other traces of its model.
+    ("release_33818787", "strict_in_ci"): "mkdir out && ln -s plain out/plain-excused",
     # This client asserts twice that only a strict check fails on them.
     ("release_33818787", "client"): (
         "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py"

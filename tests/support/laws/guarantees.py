@@ -111,8 +111,14 @@ def check_excuses(subject, _):
         for line in lines:
             yield confirm("violated", _judge_line(subject, promise, line), line)
         if all(result.word == "holds" and not result.is_qualified for result in results):
+            # A reading that two guarantees share is an excuse of only one of them.
+            failed = {
+                r.reading.promise.property
+                for r in readings
+                if r.reading.promise and r.word != "holds"
+            }
             for stated in find_readings(program, promise):
-                if not stated.has_own_runs:
+                if not stated.has_own_runs and stated.promise.property not in failed:
                     line = write_guarantee(stated.promise)
                     yield confirm("holds", _judge_line(subject, promise, line), line)
 
