@@ -48,5 +48,5 @@ def test_a_log_exceeds_only_a_limit_of_calls_that_is_set(spec, tmp_path, constan
     log = tmp_path / "client.jsonl"
     log.write_text('{"node": "Client", "event": "polled"}\n' * 20)
     report = check_logs(job, log)
-    assert report.conforms
+    assert report.verdict == ("unknown" if violations else "conforms")
     assert len(report.violations) == violations

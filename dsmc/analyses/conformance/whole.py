@@ -39,13 +39,14 @@ from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
-from dsmc.base.limits import LimitReached, overtime
+from dsmc.base.limits import LimitReached, enforce, overtime
 from dsmc.base.source import NOWHERE
 from dsmc.checker.results import refuse_no_start
 from dsmc.engine.stop import Cause, Stop, Stopped, catch_stop, cause_of
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
 from dsmc.frontend.lower.faults.merging import Conclusion, can_conclude, keep_copies_apart
+from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import StatedReading
 from dsmc.ir import expr as x
@@ -63,6 +64,8 @@ BASE_STATES = 100_000
 STATES_PER_EVENT = 20
 #: How many steps a diagram shows.
 _DRAWN_STEPS = 30
+#: The time for finding a matching run that avoids a violation.
+_AVOIDING_SECONDS = 30
 
 _UNTRIED_VALUES = (
     "the logs do not fit with the logged values, but the spec computes with a choice whose other values"
@@ -341,7 +344,11 @@ class SystemChecker:
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> LogReport:
         """Given that one matching run has violations, find out whether another has none."""
-        with catch_stop() as caught:
+        violated = {violation.name for violation in report.violations}
+        if any(limits_calls(prop) for prop in self.system.properties if prop.name in violated):
+            return replace(report, doubt="it exceeds a bound of the spec, so raise `CALLS`")
+
+        with catch_stop() as caught, enforce(_AVOIDING_SECONDS):
             run, doubt = self._observed.find_satisfying_run(timeline, max_states)
             if run is None:
                 return replace(report, doubt=doubt)
