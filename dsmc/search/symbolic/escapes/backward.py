@@ -82,10 +82,11 @@ class GoodValues:
                 shape, _ = self._changed.popitem()
                 self._follow_whole_edges(shape)
             elif is_out_of_work():
-                self.is_exact = False
-                return
+                break
             else:
                 self._aim_edges(self._unaimed.popleft())
+        if self.open and is_out_of_work():
+            self.is_exact = False
 
     def _follow_whole_edges(self, shape: Shape) -> None:
         """Use up the edges into a shape that lead only to good values."""

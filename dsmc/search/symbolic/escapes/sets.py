@@ -1,7 +1,7 @@
 """Operations on the sets of values that regions and conditions describe.
 
-Z3 may leave a query open. Each operation then gives the answer from which no value can be concluded to be
-good.
+Z3 may leave a query open, or the work may run out. Each operation then gives the answer from which no value
+can be concluded to be good.
 """
 
 from __future__ import annotations
@@ -10,12 +10,16 @@ from collections.abc import Collection, Iterable
 from contextlib import suppress
 
 from dsmc.backends.symbolic.paths import Condition
+from dsmc.base.work import is_out_of_work
 from dsmc.search.symbolic.regions import Region, Regions
 from dsmc.search.symbolic.rest import has_rest
 from dsmc.search.symbolic.shapes import Slots
 from dsmc.smt.linear.constraints import Constraint
 from dsmc.smt.linear.exclusions import Exclusion, exclude_solutions
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
+
+#: The budget for a query with products about a cover.
+_COVER_WORK = 0.05
 
 
 class ValueSets:
@@ -41,6 +45,8 @@ class ValueSets:
         added = [fact for fact in facts if isinstance(fact, Constraint)]
         if not added:
             return condition
+        if is_out_of_work():
+            return None
 
         constraints = (*condition.constraints, *added)
         with suppress(OpenQueryError):
@@ -58,7 +64,9 @@ class ValueSets:
             return True
         if not any(other.size > len(other.slots) for other in others):
             return False  # there is no hidden unknown
-        with suppress(OpenQueryError):
+        if is_out_of_work():
+            return False
+        with suppress(OpenQueryError), self._solver.hurry(_COVER_WORK):
             return not has_rest(self._solver, Condition(region.description), self.exclude(others))
         return False
 
