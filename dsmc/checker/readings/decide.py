@@ -193,10 +193,10 @@ class _Decider:
         """Return the guarantee of a reading. It forbids stuck states, unless its owner has some already."""
         promise = stated.promise
         assert promise is not None
-        has_stuck_run = is_excused(self._program, stated.owner, STUCK) or any(
-            result.reading.word == STUCK and result.reading.owner == stated.owner
-            for result in self.decided.values()
-            if result.reading and result.verdict is not Verdict.HOLDS
+        failed = (r.reading for r in self.decided.values() if r.verdict is not Verdict.HOLDS)
+        stuck_owners = {other.owner for other in failed if other and other.word == STUCK}
+        has_stuck_run = stated.owner in stuck_owners or is_excused(
+            self._program, stated.owner, STUCK
         )
         if has_stuck_run or not has_quiescent_part(self._program, promise):
             return promise
