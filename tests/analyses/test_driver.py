@@ -200,3 +200,28 @@ def test_code_cannot_hide_a_mismatch_by_catching_it(mistake, spec, tmp_path):
     text = "event done\nrole A { var b: bool\naction go when not b { b := true } }"
     with pytest.raises(CodeMismatch):
         check_code(spec(text), {"A": lambda node: node}, steps={"go": go}, runs=1, out=tmp_path)
+
+
+def test_runs_have_the_faults_of_the_spec_by_default(spec, tmp_path):
+    text = """
+    role Store { stable is_saved: bool = false; action save when not is_saved { is_saved := true } }
+    faults { restart Store at most 1 }
+    """
+
+    class Store:
+        is_saved = False
+
+        def save(self):
+            self.is_saved = True
+
+    def check(text, **options):
+        roles = {"Store": lambda _: Store()}
+        return check_code(
+            spec(text), roles, state={"Store.is_saved": "is_saved"}, out=tmp_path, **options
+        )
+
+    assert check(text, faults=[]).calls
+    with pytest.raises(CodeMismatch):
+        check(text)
+    with pytest.raises(ValueError, match=r"write `faults=\['restart'\]`"):
+        check(text + "faults { omit send Store at most 1 }")
