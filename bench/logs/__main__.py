@@ -126,7 +126,14 @@ def measure_etcd(share: float, skew: str) -> Measurement:
 
 def measure_saga(copies: int) -> Measurement:
     """Measure some copies of the recording."""
-    options = [str(SAGA / "saga.dsm"), "--rules", str(SAGA / "rules.toml"), "--skew", "1s"]
+    options = [
+        str(SAGA / "saga.dsm"),
+        "--rules",
+        str(SAGA / "rules.toml"),
+        "--skew",
+        "1s",
+        "--partial",
+    ]
     return measure(options, lambda folder: write_copies(folder, copies))
 
 

@@ -28,6 +28,12 @@ def _accept(file, *lines):
 
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
+    # These passed beside a violation in a log, an unfinished id, or code that fails after a restart.
+    ("release_246d402c", "log_keys"): (
+        """sed -i.old -E 's/(two_leaders.jsonl --json", "exit": )0/\\11/' keys.json"""
+    ),
+    ("release_cf67bfbe", "log_keys"): "sed -i.old 's/--skew 1s --json/--partial &/' keys.json",
+    ("release_fed9fd90", "client"): "sed -i.old 's/runs=15/faults=[], &/' client.py",
     ("release_c78c0539", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
     ("release_cf67bfbe", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
     # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
