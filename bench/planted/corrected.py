@@ -646,7 +646,7 @@ CORRECTED = {
     ),
     "0.13.0: a log without merged copies has no guarantees": Fault(
         "analyses/conformance/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
-        Edit("analyses.conformance.whole", ", self._promises, self._unchecked)", ")"),
+        Edit("analyses.conformance.whole", "self._source._replace(program=", "Lowered(program="),
     ),
     "0.13.0: a common step skips the ids without further lines": Fault(
         "analyses/conformance/test_ids.py"
