@@ -30,6 +30,7 @@ role Bank {{
   stable paid: Money = 0
   on Pay(cents) {{ if cents + 1 <= LIMIT {{ paid := cents; emit took(cents) }} }}
 }}
+servers Bank
 faults {{ lose at most 1 }}
 invariant small {{ Bank.1.paid < 5000 }}
 """

@@ -43,7 +43,7 @@ def test_only_a_wide_choice_imports_the_engine(spec, top, is_imported):
     path = spec(text + "invariant low { x < 60 }\ninvariant same { y == 0 }\n")
     program = """import sys, dsmc
 (job,) = dsmc.load(sys.argv[1])
-print(*(result.word for result in api.check(job).results))
+print(*(result.word for result in dsmc.check(job).results))
 prefixes = ("dsmc.backends.symbolic", "dsmc.search.symbolic", "dsmc.smt.linear")
 print(any(name.startswith(prefixes) for name in sys.modules))"""
     command = [sys.executable, "-c", program, str(path)]
@@ -133,7 +133,7 @@ def test_results_are_repeatable(spec, monkeypatch):
     text = LONG.replace("40", "4") + "invariant odd { n < 3 or (x + y) mod 1000 != 777 or x < y }"
     program = """import sys, dsmc
 for _ in range(2):
-    report = api.check(dsmc.load(sys.argv[1])[0])
+    report = dsmc.check(dsmc.load(sys.argv[1])[0])
     counts = report.statistics
     trace = report.results[1].trace.render("text")
     print(repr((counts.states, counts.transitions, counts.pruned, counts.queries, trace)))"""

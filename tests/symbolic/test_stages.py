@@ -178,15 +178,11 @@ def test_needed_faults_and_liveness(run):
 
 
 def test_vacuity_unused_handlers_and_impossible_faults(run):
-    text = (
-        TRANSFER
-        + """faults { lose Void at most 1 }
-        invariant idle { Client.1.acked == 60000 implies Client.1.asked == 1 }"""
-    )
+    text = TRANSFER + "invariant idle { Client.1.acked == 60000 implies Client.1.asked == 1 }\n"
     output = run(text)
     assert "vacuously" in output
     assert "Client on Void" in output
-    assert "warning[D816]" in output
+    assert "warning[D816]" in run(text + "faults { lose Void at most 1 }")
 
 
 def test_a_timelock_is_found_beside_a_wide_choice(run):
@@ -215,7 +211,7 @@ def test_an_endless_run_is_found(run):
         }
         quiescent small { A.1.cents <= 500 }"""
     )
-    assert "it is stuck after" in run(text)
+    assert "small_never_stuck is violated: the run repeats steps 3 to 6 forever" in run(text)
 
 
 def test_coverage_says_what_runs(run):

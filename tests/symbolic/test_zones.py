@@ -237,8 +237,8 @@ def test_a_coarse_proof_leaves_vacuity_to_the_exact_search(monkeypatch):
     assert check_with(SideWorkKind.COARSE, text, monkeypatch)[1]["idle"].vacuity
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
     report, results = check_with(SideWorkKind.COARSE, text, monkeypatch)
-    assert results["idle"].vacuity_doubt
-    assert any("unknown whether idle holds vacuously" in note for note in report.notes)
+    assert results["idle"].vacuity, "the search for its antecedent settles the doubt"
+    assert not any("unknown whether idle holds vacuously" in note for note in report.notes)
 
 
 def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):
