@@ -110,6 +110,7 @@ def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, e
         ("s.step(1); s.step(2); s.end(true)", "holds"),
         ("s.step(1); s.end(true)", "violated"),
         ("s.step(1); s.end(s_ok)", "violated"),
+        ("s.step(1); s . end(true)", "violated"),
         ("s.step(1); s.end(true, {1})", "holds"),
     ],
 )

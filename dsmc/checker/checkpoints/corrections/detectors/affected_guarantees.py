@@ -179,5 +179,9 @@ def may_hide_failed_observer(_: Job, system: System) -> bool:
 def has_unnamed_success(job: Job, _: System) -> bool:
     """Return whether a saga may end with an outcome other than `false`, without naming its steps."""
     calls = (node for node in list_nodes(job) if isinstance(node, ast.Call))
-    ends = (call.arguments for call in calls if call.function.span.text.endswith(".end"))
+    ends = (
+        call.arguments
+        for call in calls
+        if isinstance(call.function, ast.Member) and call.function.name.text == "end"
+    )
     return any(len(given) == 1 and given[0].span.text != "false" for given in ends)
