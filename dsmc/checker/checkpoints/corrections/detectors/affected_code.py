@@ -68,10 +68,10 @@ def has_undeclared_timed_thread(job: Job, _: System) -> bool:
     program = unchosen(job)
     threads = (process for code in program.codes for process in code.processes)
     undeclared = (thread for thread in threads if thread.is_punctual is None)
-    return any(may_wait_for_duration(thread.body, program) for thread in undeclared)
+    return any(_may_wait_for_duration(thread.body, program) for thread in undeclared)
 
 
-def may_wait_for_duration(body: s.Block, program: Program) -> bool:
+def _may_wait_for_duration(body: s.Block, program: Program) -> bool:
     """Return whether some code, or a procedure that it calls, has a wait with a duration."""
     uncalled = {proc.name: proc.body for proc in program.procs}
     bodies = [body]
