@@ -283,9 +283,6 @@ CORRECTED = {
     "0.13.0: a crash moves before a sender whose write its hook reads": Fault(
         f"{_PLAIN}[session_hook]", Skip(_POINTS, "CrashPoints._can_advance")
     ),
-    "0.13.0: a final crash leaves `network` alone": Fault(
-        f"{_PLAIN}[dropped_note]", Edit(_POINTS, " and not any(map(_is_final, self._faults))", "")
-    ),
     "0.13.0: no crash precedes a last statement without an effect": Fault(
         f"{_PLAIN}[trailing_test]", Skip("frontend.lower.faults.cuts", "Cutter._reaches_effect")
     ),
