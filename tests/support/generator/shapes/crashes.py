@@ -166,6 +166,7 @@ def write_power_failures(rng):
     tell = "mark := true" if is_shared else "send Commit to Participant.1"
     head = "action follow when mark and" if is_shared else "on Commit when"
     start = f"{tell}; logged := true" if rng.random() < 0.8 else f"logged := true; {tell}"
+    timing = "together" if rng.random() < 0.8 else "separately"
     return f"""spec power_failures
 message Commit {rng.choice(("", "fifo"))}
 var mark: bool = false
@@ -179,7 +180,7 @@ stable restarted: bool = false
 {head} not restarted {{ {_write_statements(rng)} }}
 on restart {{ {rng.choice(("restarted := true", "restarted := true", "cached := kept"))} }}
 }}
-faults {{ outage Coordinator, Participant together at most {rng.choice("112")} }}
+faults {{ outage Coordinator, Participant {timing} at most {rng.choice("112")} }}
 invariant logged_first {{ Participant.kept implies Coordinator.logged }}
 """
 
