@@ -12,8 +12,9 @@ pytestmark = pytest.mark.quick
 
 NAMES = sorted({one.name for one in DECLARATIONS if not one.is_for_recordings})
 TYPES = "role Role[2] {}\n" + "".join(
-    f"type {n} = 0..1\n" for n in ("Key", "Value", "Id", "Update")
+    f"type {n} = 0..1\n" for n in ("Key", "Value", "Id", "Update", "Step")
 )
+REQUEST = "role User { action ask { h.request } }\n"
 COMMIT = "history k: commit<Role>\n"
 STORE = "history tx: transactions<Key, Value>\n"
 
@@ -23,7 +24,8 @@ def test_following_the_help_gives_a_valid_spec(spec, name):
     _, *histories, statement = re.findall("`(.*?)`", suggest_history(name))
     assert histories
     for history in histories:
-        assert list_errors(spec(f"{TYPES}{history}\n{statement}")) == []
+        events = REQUEST if name == "available" and "replicas" in history else ""
+        assert list_errors(spec(f"{TYPES}{history}\n{events}{statement}")) == []
 
 
 @pytest.mark.parametrize(

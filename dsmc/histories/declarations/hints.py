@@ -11,7 +11,7 @@ _TYPES = {
     Subject.TRANSACTIONS: "transactions<Key, Value>",
     Subject.BROADCAST: "broadcast<Id>",
     Subject.COMMIT: "commit<Role>",
-    Subject.SAGA: "saga",
+    Subject.SAGA: "saga<Step>",
     Subject.REPLICAS: "replicas<Update, Value>",
 }
 _IN_SPECS = [declaration for declaration in DECLARATIONS if not declaration.is_for_recordings]
