@@ -336,16 +336,14 @@ class StepExplanation(Frozen):
 class Step(StepExplanation, StepRelevance, StepFaults, StepEvents, StepCode, StepBasics):
     """One step of a run. Each base class has one group of its fields."""
 
-    # Pickled traces and positional arguments rely on this order, so a new field goes at the end.
     _fields = (
-        *StepBasics._fields,
-        "labels", "crashed", "restarted", "cut", "error", "said", "silent", "incidental", "recovered",
-        "emits", "abstract", "stated", "is_interrupted", "interrupted_in", "reads", "cited",
-        "is_merged", "thread", "starts_thread", "operations", "branches", "is_branch", "is_summary",
-        "erases", "picks", "calculations", "wraps_or_caps", "leap", "is_routine",
-        "sources", "distance", "distances", "absences", "is_server_step", "unsynced", "deciding",
-        "repeated_writes",
-    )  # fmt: skip
+        StepBasics._fields
+        + StepCode._fields
+        + StepEvents._fields
+        + StepFaults._fields
+        + StepRelevance._fields
+        + StepExplanation._fields
+    )
     _defaults = (
         StepCode._defaults
         | StepEvents._defaults
