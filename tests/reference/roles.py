@@ -189,6 +189,8 @@ def start_routine(run, routine, bound):
     """Return the runs of a routine whose message has been taken and whose guard is true."""
     if not routine.threads:
         return begin(run, routine, None, bound)
+    if run.has_begun and run.can_be_cut:  # a crash loses the message
+        run.add_cut(run)
     node = routine.node
     has_trigger = not isinstance(node, ast.Timeout) or bool(node.when or node.binders)
     return [
