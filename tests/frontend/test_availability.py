@@ -22,19 +22,18 @@ class Fault(NamedTuple):
 
     text: str
     unreachable: set = frozenset()
-    is_partition: bool = False
     ends: bool = False
 
 
 FAULTS = [
     Fault(""),
-    Fault("partition {Client} | {Server.1} at most 1", {"Server.1"}, True),
-    Fault("partition {Server.1} | {Server.2} at most 1", set(), True),
-    Fault("partition {Client} | {Server.2, Server.3} at most 1", {"Server.2", "Server.3"}, True),
-    Fault("partition asymmetric {Server} | {Client} at most 1", SERVERS, True),
-    Fault("partition {Client} | {Server} at most 1 heals", SERVERS, True, True),
+    Fault("partition {Client} | {Server.1} at most 1", {"Server.1"}),
+    Fault("partition {Server.1} | {Server.2} at most 1"),
+    Fault("partition {Client} | {Server.2, Server.3} at most 1", {"Server.2", "Server.3"}),
+    Fault("partition asymmetric {Server} | {Client} at most 1", SERVERS),
+    Fault("partition {Client} | {Server} at most 1 heals", SERVERS, ends=True),
     Fault("crash Server.1 at most 1", {"Server.1"}),
-    Fault("outage Server at most 1", SERVERS, ends=True),
+    Fault("outage Server at most 1 between steps", SERVERS, ends=True),
 ]
 #: The code of each event. `choose` is an abort that the client is free to choose.
 CODE = {
@@ -47,8 +46,8 @@ CODE = {
     "transactions": {
         "begin": "h.begin",
         "end": "h.commit",
-        "abort": "h.abort",
-        "choose": "either { h.abort } or { h.commit }",
+        "refuse": "h.refuse",
+        "choose": "either { h.cancel } or { h.commit }",
     },
 }
 TYPES = {"register": "register<0..1>", "transactions": "transactions<0..0, 0..1>"}
@@ -104,8 +103,7 @@ def is_available(form, script, fault, faulty):
 
     for step, events in enumerate(script):
         for event in events:
-            is_forced = event == "abort" and fault.is_partition and step in faulty
-            if (is_forced or event in ("refuse", "give up")) and is_entitled(step):
+            if event in ("refuse", "give up") and is_entitled(step):
                 return False
             if event in SERVERS:
                 contacted.add(event)
@@ -442,12 +440,3 @@ def test_the_interpreter_ignores_a_stray_end_too(rest):
     with open_text(STRAY.replace(" } }", rest + " } }")) as sample:
         outcome = compare(sample)
     assert outcome.agrees, str(outcome)
-
-
-def test_a_count_that_ignores_the_pending_method_stays_met(spec):
-    text = """history reg: register<0..1> = 0
-role A { on start { either { begin reg.read } or { begin reg.write(1) } } }
-guarantee available(reg)
-model m { expect available violated; expect states 2 }
-"""
-    assert not check(*load(spec(text))).surprises

@@ -62,7 +62,7 @@ def test_between_two_syncs(checked: Checked) -> None:
         reachable not_c { not A.1.up and A.1.b and not A.1.c }
         invariant a_first { A.1.b implies A.1.a }
         """,
-        "crash A at most 1",
+        "crash A at most 1 without torn writes",
     )
     assert words(report) == {"only_a": "reachable", "not_c": "reachable", "a_first": "holds"}
 
@@ -274,7 +274,9 @@ invariant a_first_value {{ not A.1.up implies A.1.d in 1..2 }}
 )
 def test_one_of_several_first_values(checked: Checked, storage: str, other: str, code: str) -> None:
     """What is on the disk is the value that was chosen; what was in memory is chosen again."""
-    report = checked(CHOSEN.format(storage=storage, code=code), "crash A at most 1")
+    report = checked(
+        CHOSEN.format(storage=storage, code=code), "crash A at most 1 without torn writes"
+    )
     assert words(report) == {"same": "reachable", "other": other, "a_first_value": "holds"}
 
 
@@ -376,14 +378,16 @@ reachable handler_cuts_sender {{ not P.2.up and P.2.a == 1 and P.2.b == 0 and P.
 """
 
 
-@pytest.mark.parametrize("more", ["", "; require c > 0"])
-def test_steps_that_are_tried_inside_each_other(checked: Checked, more: str) -> None:
+@pytest.mark.parametrize(("more", "transitions"), [("", 23), ("; require c > 0", 30)])
+def test_steps_that_are_tried_inside_each_other(
+    checked: Checked, more: str, transitions: int
+) -> None:
     """Where sending and handling are one step, both may be cut, each in its own places."""
     report = checked(EXCHANGE.format(more=more), "crash P at most 2")
     assert words(report) == {
         "both": "reachable", "handler_is_cut": "reachable", "handler_cuts_sender": "unreachable"
     }  # fmt: skip
-    assert size(report) == (20, 23)
+    assert size(report) == (20, transitions)
 
 
 def test_an_interrupted_step_that_may_block_needs_no_assignment(checked):

@@ -113,15 +113,6 @@ def test_a_cycle_that_needs_a_fault_is_none(checked):
     assert_agrees_with_reference(text)
 
 
-def test_an_expected_count_stays_met_where_watching_adds_states(spec):
-    text = RETRY % "tries := min(tries + 1, 2)"
-    states = count_unwatched_states(*load(spec(text)))
-    report = check(*load(spec(f"{text}\nmodel m {{ expect states {states} }}")))
-    assert words(report)["time_passes"] == "holds"
-    assert report.statistics.states > states
-    assert not report.surprises
-
-
 @pytest.mark.not_in_ci(but=["2", "4", "8", "10"])
 @pytest.mark.parametrize("seed", range(12))
 def test_generated_cycles(seed):

@@ -112,7 +112,8 @@ def test_a_crash_can_separate_an_emit_from_a_write_only_when_logs_are_checked(sp
     states, logs = list_logs(lower(program))
     same, more = list_logs(lower(replace(program, cuts_at_emits=True)))
     assert states == same
-    assert {"a c0", "a c1"} <= more - logs
+    assert "a c1" in logs & more
+    assert "a c0" in more - logs
 
 
 @pytest.mark.parametrize("engine", ["python", "c"])

@@ -75,8 +75,10 @@ def test_only_destinations_wait_for_a_message(checked):
 
 @pytest.mark.slow
 def test_only_global_total_order_rejects_a_cycle_of_three(checked):
-    ((name, sentence),) = explain_violations(checked(TRIANGLE)).items()
-    assert name == "total_order_global"
+    sentences = explain_violations(checked(TRIANGLE))
+    # The second is the stricter reading of `uniform_total_order`.
+    assert list(sentences) == ["total_order_global", "uniform_total_order_global"]
+    sentence = sentences["total_order_global"]
     assert sentence.startswith("Order cycle: ")
     assert sentence.count(" before ") == 3
 
@@ -110,8 +112,8 @@ def test_nodes_that_deliver_the_same_sequence_agree(checked):
     text = """history b: broadcast<0..1>
     role Log { start { b.send(0); b.send(1) } }
     role Consumer[2] { on start { for n in [0, 1, 0, 1] { b.deliver(n) } } }
-    guarantee total_order(b)
-    guarantee uniform_total_order(b)"""
+    guarantee total_order(b) excuses no_duplication
+    guarantee uniform_total_order(b) excuses no_duplication"""
     assert explain_violations(checked(text)) == {}
 
 

@@ -97,7 +97,7 @@ def test_a_stated_intent_or_another_transaction_gives_no_warning(warn, code):
     assert not warn(code)
 
 
-def test_the_warning_fails_no_strict_check_and_its_help_finds_the_bug(spec, run_dsmc):
+def test_it_stops_a_check_and_its_help_finds_the_bug(spec, run_dsmc):
     text = """spec shop
 import "std/database.dsm"
 use db: Database<1..1, bool>
@@ -111,14 +111,14 @@ role Shop {
 }
 guarantee all_or_compensated(s)
 """
-    unmarked = run_dsmc("check", spec(text % "s[self].step(1)"), "--strict")
-    assert unmarked.exit_code == 0
-    assert "warning[D857]" in unmarked.output
+    unmarked = run_dsmc("check", spec(text % "s[self].step(1)"))
+    assert unmarked.exit_code == 2
+    assert "error[D857]" in unmarked.output
     advice = " ".join(unmarked.output.split())
     assert advice.index("record it where that happens") < advice.index(
         "`atomic { s[self].step(1) }`"
     )
-    assert run_dsmc("check", spec(text % "atomic { s[self].step(1) }"), "--strict").exit_code == 1
+    assert run_dsmc("check", spec(text % "atomic { s[self].step(1) }")).exit_code == 1
 
 
 def test_no_shipped_spec_gets_it():

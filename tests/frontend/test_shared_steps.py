@@ -146,13 +146,6 @@ def test_an_exported_scenario_names_the_step(spec, imports, name, line):
     assert reproduces(job, exported)
 
 
-def test_the_count_of_the_last_release_is_accepted(spec):
-    (job,) = load(spec(LOGGING + "model m { expect kept violated; expect states 2 }"))
-    report = check(job, Options(engine="python"))
-    assert not report.surprises
-    assert any("dsmc 0.7.0" in note for note in report.notes)
-
-
 def test_saved_work_is_discarded(spec):
     (job,) = load(spec(LOGGING))
     names = [correction.name for correction in list_corrections(job, compile_job(job))]

@@ -7,7 +7,6 @@ from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.checker.details.configuration import evaluate_configuration
 from dsmc.checker.explanations.smaller.dimensions import list_dimensions
-from tests.support.common import ROOT
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.specs.remote_calls import FAULTS, write_bounded
@@ -244,13 +243,6 @@ def test_saved_work_is_discarded_if_its_server_may_be_blocked(spec, block):
     (job,) = load(spec(write_blocked(block)), Overrides(faults="crash Backup"))
     names = [correction.name for correction in list_corrections(job, compile_job(job))]
     assert ("blocked-server" in names) == (block != "`on start` that cannot block")
-
-
-def test_the_count_of_the_release_before_the_rule_is_still_met(run_dsmc, spec):
-    text = (ROOT / "tests/data/laws/examples/pending-calls.dsm").read_text(encoding="utf-8")
-    result = run_dsmc("check", spec(f"{text}model m {{ expect states 18 }}"))
-    assert result.exit_code == 0
-    assert "20 states" in result.stdout
 
 
 def test_the_report_states_the_budget(spec):

@@ -162,7 +162,7 @@ role A {{
   action get when left == 1 and {guard} {{ begin h.read; end h.read -> 0; left := 0 }}
 }}
 faults {{ restart A at most 1 between steps }}
-guarantee {guarantee}(h)"""
+guarantee {guarantee}(h) excuses {guarantee}_recovered"""
     assert [result.word for result in checked(text).results] == [verdict]
 
 

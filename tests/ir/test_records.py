@@ -38,8 +38,10 @@ PARSING = re.compile(
     r"|(?<!Purpose\.)\b(BUDGET|PC|NETWORK|SCRATCH|SUSPECTS|CONFIGURED|CUT_BY|own\(\S+\))( not)? in "
     r"|\b(origin|step)\.title(\.\w+\(| in )|origin\.title [=!]=|match\(\w+\.title\)"
 )
-#: Bound names carry no records.
-EXEMPT = 'binders[0].name.startswith(own("first"))'
+EXEMPT = (
+    'binders[0].name.startswith(own("first"))',  # bound names carry no records
+    'own("again") not in action.name',  # a checkpoint does not store `Origin.copy_of`
+)
 
 
 def reduce_all(system: y.System) -> tuple[passes.Reduced, ...]:
@@ -55,7 +57,7 @@ def test_no_source_file_searches_a_name_for_a_generated_word() -> None:
         f"{path}:{number}"
         for path in Path(dsmc.__file__).parent.rglob("*.py")
         for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1)
-        if PARSING.search(line) and EXEMPT not in line
+        if PARSING.search(line) and not any(exempt in line for exempt in EXEMPT)
     ]
     assert not found, "read `Variable.purpose` or the fields of `Origin` instead"
 

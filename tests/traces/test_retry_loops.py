@@ -2,8 +2,6 @@
 
 import pytest
 
-import dsmc
-from dsmc.checker import api
 from dsmc.traces.formats import Detail
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.model import ACTION, TEST
@@ -64,12 +62,6 @@ def test_a_timeout_stays_if_no_answer_comes_while_another_node_keeps_working(fin
     trace = find_trace(UNANSWERED)
     timeouts = [step for step in trace.steps[trace.loop + 1 :] if step.sort == "timeout"]
     assert {trace.lanes[step.lane].role for step in timeouts} == {"Client", "Clock"}
-
-
-@pytest.mark.parametrize(("steps", "is_met"), [(5, True), (11, True), (7, False)])
-def test_a_model_may_expect_the_length_that_release_0_10_gave(spec, steps, is_met):
-    (job,) = dsmc.load(spec(REFUSED + f"model m {{ expect finishes violated in {steps} steps }}"))
-    assert bool(api.check(job).surprises) != is_met
 
 
 def test_the_brief_picture_has_the_test_with_all_fields_of_its_message(find_trace):

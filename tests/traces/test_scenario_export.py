@@ -174,21 +174,23 @@ quiescent ordered { A.last == 2 }
 
 
 @pytest.mark.parametrize(
-    ("text", "old", "new", "code"),
+    ("text", "old", "new", "check_code", "test_code"),
     [
-        (CHARGE, "faults {", "# {", 1),
-        (CHARGE, "COPIES = 1", "COPIES = 0", 1),
-        (CHARGE, "FLAKY = true", "FLAKY = false", 1),
-        (CHARGE, "FIXED = false", "FIXED = true", 0),
-        (LOSSY, " lossy", "", 1),
-        (OVERTAKES, "message", "network fifo\nmessage", 1),
+        (CHARGE, "faults {", "# {", 0, 1),
+        (CHARGE, "COPIES = 1", "COPIES = 0", 0, 1),
+        (CHARGE, "FLAKY = true", "FLAKY = false", 3, 1),  # the fault can never occur
+        (CHARGE, "FIXED = false", "FIXED = true", 0, 0),
+        (LOSSY, " lossy", "", 0, 1),
+        (OVERTAKES, "message", "network fifo\nmessage", 0, 1),
     ],
     ids=["fault", "number", "switch of a fault", "switch of a fix", "lossy", "network"],
 )
-def test_only_a_fix_passes_and_not_a_kinder_environment(run, spec, tmp_path, text, old, new, code):
+def test_only_a_fix_passes_and_not_a_kinder_environment(
+    run, spec, tmp_path, text, old, new, check_code, test_code
+):
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
-    assert run("check", spec(text.replace(old, new))).exit_code == 0
-    assert run("test", tmp_path / "saved").exit_code == code
+    assert run("check", spec(text.replace(old, new))).exit_code == check_code
+    assert run("test", tmp_path / "saved").exit_code == test_code
 
 
 @pytest.mark.parametrize("network", ["", "network unordered delay at most 2"])

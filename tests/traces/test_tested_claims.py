@@ -113,7 +113,7 @@ def test_each_sync_before_a_crash_is_drawn(explain):
     _, trace = explain("""role A { buffered v: 0..3 = 0; var seen: 0..3 = 0
   action add when v < 3 { v += 1; sync v }
   on restart { seen := v } }
-faults { restart A at most 1 }
+faults { restart A at most 1 without torn writes }
 invariant p { A.seen < 3 }""")
     assert trace.render().count("`sync v`") == 3
     assert any("sync wal" in line for line in list_captions(explain(TRUNCATED)[1]))
