@@ -14,7 +14,7 @@ from click.testing import CliRunner
 from dsmc.analyses.classify import Row, classify
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import Options, Report, check, check_variant, load
+from dsmc.checker.api import Options, Report, check, check_with_readings, load
 from dsmc.cli import main
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import INTERRUPTED
@@ -136,10 +136,10 @@ def test_interrupted(spec: Write, monkeypatch: pytest.MonkeyPatch) -> None:
     calls = iter(range(1))
 
     def second_is_cut_short(*asked: Any) -> Report:
-        found = check_variant(*asked)
+        found = check_with_readings(*asked)
         return found if next(calls, None) is not None else replace(found, interrupted=True)
 
-    monkeypatch.setattr("dsmc.analyses.families.check_variant", second_is_cut_short)
+    monkeypatch.setattr("dsmc.analyses.families.check_with_readings", second_is_cut_short)
     (job,) = load(spec(SERVER))
     found = classify(job, Options())
     assert found.interrupted

@@ -58,7 +58,6 @@ def _expect_saga_holds():
         expects_all=False,
         implicit=frozenset(),
         guarantees={part: "all_or_compensated"},
-        begun=frozenset({part}),
     )
 
 
