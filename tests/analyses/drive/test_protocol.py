@@ -403,16 +403,15 @@ def test_a_quorum_handler_that_runs_late_is_a_method(spec):
 
 
 @pytest.mark.parametrize("fault", ["pause A at most 1", "partition at most 1 heals"])
-def test_the_end_of_a_fault_is_no_action_but_may_be_named(drive, fault):
+def test_the_end_of_a_fault_is_no_action(drive, fault):
     text = f"""message Ping
 role A[2] {{ on start {{ send Ping to A.1 }}; on Ping {{ skip }} }}
 faults {{ {fault} }}"""
-    code = f"""
-HELLO = {{"unguarded": ["{"resume" if "pause" in fault else "heal"}"]}}
+    code = """
 def step(r):
     assert r["op"] != "action"
     if r["op"] == "start":
-        return {{"sent": [{{"to": "A.1", "name": "Ping"}}]}}
+        return {"sent": [{"to": "A.1", "name": "Ping"}]}
 """
     result = drive(text, code, "--role=A,spec", "--runs=20")
     assert result.exit_code == 0, result.output
