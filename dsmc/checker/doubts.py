@@ -16,6 +16,7 @@ from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar
 from dsmc.base.diagnostics import Diagnostic, refuse_errors
 from dsmc.base.diagnostics.severity import Severity
 from dsmc.base.frozen import replace
+from dsmc.base.limits import stop_only_in_phases
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.checker.verdicts import has_counterexample, withhold_verdicts
@@ -43,6 +44,7 @@ P = ParamSpec("P")
 V = TypeVar("V", bound=Verdicts)
 
 
+@stop_only_in_phases()  # a limit that has ended the check must not cost its report
 def apply_doubts(report: V) -> V:
     """Return a report that fails if it has a doubt, and in which nothing holds that the doubt may affect.
 
