@@ -135,8 +135,23 @@ def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monke
     assert "violated in 2 steps" in click.unstyle(report_text(report))
 
 
+def test_ctrl_c_keeps_no_proof_about_a_spec_with_a_doubt(spec, monkeypatch):
+    def interrupt(*_):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr("dsmc.checker.strategies.explicit.build_results", interrupt)
+    loop = "var last: 0..2 = 0\naction scan { for n in {1, 2} { last := n } }\n"
+    text = TWO_COUNTERS.replace("99", "9") + loop + "invariant ascending { last != 1 }"
+    announced = {}
+    options = dsmc.Options(reductions=dsmc.Reductions(after=0), engine="python")
+    report = dsmc.check(
+        *dsmc.load(spec(text)), options, announce=lambda r: announced.update({r.name: r.word})
+    )
+    assert (announced["ascending"], report.result("ascending").word) == ("holds", "unknown")
+
+
 @pytest.mark.parametrize(
-    "phase", ["strategies.explicit.build_results", "review.explosion.explain_explosion"]
+    "phase", ["strategies.explicit.build_results", "explanations.explosion.explain_explosion"]
 )
 def test_one_ctrl_c_after_the_search_loses_no_verdict(phase, spec, monkeypatch):
     real, stops = pkgutil.resolve_name(f"dsmc.checker.{phase}"), [KeyboardInterrupt()]
