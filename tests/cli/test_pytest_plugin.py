@@ -17,6 +17,8 @@ action up when n < 3 { n += 1 }
 ## It stays small.
 invariant below_2 { n < 2 }
 """
+#: The lines of a model that passes.
+EXPECTED = "expect below_2 violated; expect states 4"
 
 
 @pytest.fixture
@@ -36,8 +38,8 @@ def test_models_are_tests(models: pytest.Pytester) -> None:
     """One that is as it expects passes; a file without models is none."""
     result = run(
         models,
-        """model breaks of "counter.dsm" { expect below_2 violated in 2 steps }
-model counts of "counter.dsm" { expect states 4 }
+        f"""model breaks of "counter.dsm" {{ expect below_2 violated in 2 steps }}
+model counts of "counter.dsm" {{ {EXPECTED} }}
 """,
         "-v",
     )
@@ -81,24 +83,26 @@ def test_mistakes_are_shown(models: pytest.Pytester, text: str, told: str) -> No
 
 def test_one_model_by_name(models: pytest.Pytester) -> None:
     """With pytest's own `-k` and `::`."""
-    text = 'model a of "counter.dsm" { expect states 4 }\nmodel b of "counter.dsm" { expect states 5 }\n'
+    text = f"""model a of "counter.dsm" {{ {EXPECTED} }}
+model b of "counter.dsm" {{ expect below_2 violated; expect states 5 }}
+"""
     run(models, text, "-k", "a and not b").assert_outcomes(passed=1, deselected=1)
     run(models, text, "models.dsm::b").assert_outcomes(failed=1)
 
 
-def test_nothing_is_imported_for_other_tests(models: pytest.Pytester) -> None:
+def test_nothing_is_imported_for_other_tests(pytester: pytest.Pytester) -> None:
     """Who has no models does not wait for dsmc."""
-    models.makepyfile("""
+    pytester.makepyfile("""
         import sys
         def test_nothing(): assert "dsmc.checker.api" not in sys.modules
         """)
-    models.runpytest_subprocess().assert_outcomes(passed=1)
+    pytester.runpytest_subprocess().assert_outcomes(passed=1)
 
 
 def test_side_by_side(models: pytest.Pytester) -> None:
     """Models and Python's tests in one run."""
     models.makepyfile("def test_python(): pass")
-    run(models, 'model a of "counter.dsm" { expect states 4 }\n').assert_outcomes(passed=2)
+    run(models, f'model a of "counter.dsm" {{ {EXPECTED} }}\n').assert_outcomes(passed=2)
 
 
 def test_answers_are_used_only_if_asked_for(
@@ -125,7 +129,7 @@ def test_models_need_no_line_of_their_own(models: pytest.Pytester, start: str) -
     run(models, f'{start}model m of "counter.dsm" {{ expect below_2 holds }}\n').assert_outcomes(
         failed=1
     )
-    (models.path / "good.dsm").write_text('model good of "counter.dsm" { expect states 4 }\n')
+    (models.path / "good.dsm").write_text(f'model good of "counter.dsm" {{ {EXPECTED} }}\n')
     told = CliRunner().invoke(main, ["test", str(models.path)])
     assert "2 models, 1 not as expected" in told.output
 
@@ -137,13 +141,14 @@ def test_models_that_cannot_be_read(models: pytest.Pytester) -> None:
     assert (told.exit_code, "latin.dsm` is not UTF-8 text" in told.output) == (2, True)
 
 
-def test_the_summary_states_configurations_and_warnings(models):
+def test_the_summary_states_configurations_and_warnings(pytester):
     text = """const N = 2
 message Ping
 role A { action ping when N == 0 { send Ping to self } }
 invariant wrong { false }
-model m { faults { crash A at most 1 }; expect initial 1; expect states 2 }"""
-    result = run(models, text)
+invariant known { N == 0 }
+model m { faults { crash A at most 1 }; expect known violated; expect states 2 }"""
+    result = run(pytester, text)
     result.assert_outcomes(passed=1)
     result.stdout.fnmatch_lines([
         "models.dsm::m: constants: N = 2; faults: crash A at most 1; network: unordered; warnings: D801*",
@@ -152,21 +157,22 @@ model m { faults { crash A at most 1 }; expect initial 1; expect states 2 }"""
     ])  # fmt: skip
 
 
-def test_the_summary_names_a_vacuous_guarantee(models):
+def test_the_summary_names_a_vacuous_guarantee(pytester):
     text = """history h: counter
 role A { on start { begin h.add(1); end h.add } }
 guarantee linearizable(h)
 model m { expect all hold }"""
-    result = run(models, text, "-q")
-    result.assert_outcomes(passed=1)
+    result = run(pytester, text, "-q")
+    result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["models.dsm::m: linearizable holds, but vacuously: no read ends*"])
 
 
 def test_the_summary_names_a_spec_that_no_model_checks(models):
     (models.path / "broken.dsm").write_text("invariant never { false }", encoding="utf-8")
-    text = 'model m of "counter.dsm" { expect states 4 }'
+    text = f'model m of "counter.dsm" {{ {EXPECTED} }}'
     result = run(models, text, "-q")
-    result.assert_outcomes(passed=1)
+    result.assert_outcomes(passed=1, failed=1)
+    result.stdout.fnmatch_lines(["FAILED broken.dsm::has_a_model*"])
     named = [line.partition(":")[0] for line in result.outlines if "not checked" in line]
     assert named == ["broken.dsm"]
     run(models, text, "models.dsm").stdout.no_fnmatch_line("*not checked*")
@@ -176,8 +182,8 @@ def test_the_summary_names_a_spec_that_no_model_checks(models):
 def test_a_failing_model_is_searched_once_and_ctrl_c_stops_pytest(models, monkeypatch):
     reports = []
 
-    def check_until_interrupt(job, options, cache, check=api.check_design):
-        reports.append(replace(check(job, options), interrupted=job.name == "b"))
+    def check_until_interrupt(job, options, cache, check=api.check_design, **flags):
+        reports.append(replace(check(job, options, **flags), interrupted=job.name == "b"))
         return reports[-1]
 
     monkeypatch.setattr(api, "check_design", check_until_interrupt)

@@ -132,7 +132,8 @@ def test_a_checkpoint_does_not_prove_another_condition(ask, tmp_path):
 
 
 def test_a_saved_scenario_declares_the_condition(ask, run_dsmc, tmp_path):
-    ask("--invariant", "x < 3", "--save-scenarios", tmp_path / "saved")
+    correct = COUNTER.replace("x < 1", "x < 4")
+    ask("--invariant", "x < 3", "--save-scenarios", tmp_path / "saved", text=correct)
     (path,) = (tmp_path / "saved").iterdir()
     assert run_dsmc("check", path).exit_code == 1
     assert run_dsmc("check", path, "-D", "TOP=2").exit_code == 0
