@@ -24,7 +24,8 @@ It raises `Unsupported` for:
 * the causal models and session guarantees of queues, sets and locks.
 
 It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that retransmissions fill, and
-the logs of clients or transactions that never end. It ignores `expect` lines and search settings.
+the logs of clients or transactions that never end. It ignores `expect` lines and search settings, and
+checks no stricter readings.
 
 It differs from dsmc in six known ways: a run of `serve` that is certain to throw still handles its call;
 `m.get(k)` does not narrow its key; an operation that ends at the very start of a process is a range error

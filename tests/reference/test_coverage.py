@@ -103,6 +103,7 @@ def test_every_keyword_is_told_apart(rule):
 
 
 #: Fields that only label output, that components or mutations set, or that state expectations.
+#: The interpreter checks no stricter readings, so it has none to excuse.
 UNREAD = {
     "Count": {"is_lowered"},
     "Many": {"items"},
@@ -112,6 +113,8 @@ UNREAD = {
     "Timer": {"is_hidden"},
     "Expect": {"words", "budgets"},
     "Setting": {"words"},
+    "Guarantee": {"excuses"},
+    "NoAnomaly": {"excuses"},
 }
 
 
