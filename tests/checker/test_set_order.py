@@ -98,3 +98,27 @@ def test_the_order_of_sends_matters_only_on_a_queue(check, network, lines):
 def test_a_loop_with_pick_tries_every_order(check):
     report = check("var left = held; while left != {} { pick n in left; left -= n; take(n) }")
     assert report.result("ends_high").word == "violated"
+
+
+@pytest.mark.parametrize(
+    "line",
+    ["quiescent finishes { Shard.1.done }", "guarantee atomicity(k)"],
+    ids=["stuck", "no_blocking"],
+)
+@pytest.mark.parametrize(("condition", "lines"), [("latest == 2", [6]), ("latest > 0", [])])
+def test_an_order_that_changes_only_a_reading_is_an_error(spec, line, condition, lines):
+    text = f"""history k: commit<Shard>
+role Shard[1] {{
+  var latest: 0..2 = 0
+  var done: bool = false
+  var flip: bool = false
+  on start {{ k.vote(true); for n in {{1, 2}} {{ latest := n }} }}
+  timeout finish when latest > 0 and not done {{
+    if {condition} {{ k.decide(true); done := true }} else {{ flip := not flip }}
+  }}
+}}
+{line}
+"""
+    report = api.check(*dsmc.load(spec(text)))
+    assert not report.surprises
+    assert list_doubted_lines(report) == lines
