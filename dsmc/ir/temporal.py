@@ -105,6 +105,31 @@ def list_conjuncts(formula: Formula) -> Iterator[Formula]:
             yield formula
 
 
+def is_liveness(formula: Formula, *, is_negated: bool = False) -> bool:
+    """Return whether a formula's shape shows that it only waits, so that no finite run refutes it."""
+    match formula:
+        case Now():
+            return False
+        case Not(of):
+            return is_liveness(of, is_negated=not is_negated)
+        case Next(of):
+            return is_liveness(of, is_negated=is_negated)
+        case Eventually(of):
+            return not is_negated or is_liveness(of, is_negated=True)
+        case Always(of):
+            return is_negated or is_liveness(of)
+        case Until(left, right):
+            if is_negated:
+                return is_liveness(right, is_negated=True)
+            return is_liveness(left) or is_liveness(right)
+        case Both(left, right) | Either(left, right):
+            sides = [is_liveness(side, is_negated=is_negated) for side in (left, right)]
+            needs_both = isinstance(formula, Both) != is_negated
+            return all(sides) if needs_both else any(sides)
+        case _:
+            assert_never(formula)
+
+
 def has_next(formula: Formula) -> bool:
     """Does it count steps?"""
     return any(isinstance(part, Next) for part in _walk(formula))

@@ -9,10 +9,13 @@ from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.frontend.guarantees import find_parts, is_temporal, list_properties
 from dsmc.frontend.readings import StatedReading, find_readings
 from dsmc.ir import system as y
+from dsmc.ir.build import conj
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
+from dsmc.ir.temporal import Always, Now, is_liveness, list_conjuncts
 
 _NOT_OF_STEPS = "logs are checked only for what must hold at every step"
+_NOT_AN_INVARIANT = "a log could violate it, but only `ltl` of the form `always e` is judged"
 _NOT_OF_EACH_ID = "the ids are checked one at a time"
 
 
@@ -30,8 +33,10 @@ def select_properties(program: Program, omitted: Container[str]) -> SelectedProp
     """Divide the properties. The `omitted` ones cannot be judged on the run of a single id."""
     safety: list[y.Property] = []
     reasons: dict[str, str] = {}
-    for prop in program.properties:
-        if not isinstance(prop, y.Invariant | y.Transition):
+    for prop in map(_restate_as_invariant, program.properties):
+        if isinstance(prop, y.Temporal) and not is_liveness(prop.formula):
+            reasons[prop.name] = _NOT_AN_INVARIANT
+        elif not isinstance(prop, y.Invariant | y.Transition):
             if prop.span.text:  # the implicit `no_deadlock` is not worth a line in every report
                 reasons[prop.name] = _NOT_OF_STEPS
         elif prop.name in omitted:
@@ -59,6 +64,20 @@ def select_properties(program: Program, omitted: Container[str]) -> SelectedProp
     return SelectedProperties(
         tuple(safety), tuple(promises), tuple(readings.values()), tuple(unchecked)
     )
+
+
+def _restate_as_invariant(prop: y.Property) -> y.Property:
+    """Return an invariant in place of a formula `always e`, and any other property as it is."""
+    if not isinstance(prop, y.Temporal):
+        return prop
+    conditions = []
+    for conjunct in list_conjuncts(prop.formula):
+        match conjunct:
+            case Always(Now(condition)):
+                conditions.append(condition)
+            case _:
+                return prop
+    return y.Invariant(prop.name, conj(*conditions), prop.doc).at(prop.span)
 
 
 def _list_readings(program: Program, promise: Promise) -> Iterator[StatedReading]:

@@ -315,3 +315,39 @@ def test_the_reference_interpreter_agrees_on_symbols_as_sagas():
     with open_text(text) as sample:
         outcome = compare(sample)
     assert outcome.agrees, str(outcome)
+
+
+COUNTED = """
+message Charge
+event charged
+role Shop { on start { send Charge to Bank; send Charge to Bank } }
+role Bank {
+  var count: 0..2 = 0
+  on Charge { count += 1; emit charged }
+}
+ltl once { %s }
+"""
+
+
+@pytest.mark.parametrize(
+    "formula", ["always Bank.count <= 1", "(always Bank.up) and (always Bank.count <= 1)"]
+)
+def test_a_formula_that_is_an_invariant_is_judged(check_log, formula):
+    assert check_log(COUNTED % formula, [CHARGED]).passes
+    assert list_violations(check_log(COUNTED % formula, [CHARGED, CHARGED])) == {"once": 2}
+
+
+@pytest.mark.parametrize(
+    ("formula", "verdict"),
+    [
+        ("not (eventually Bank.count == 2)", "unknown"),
+        ("always (Bank.count == 1 implies (always Bank.count == 1))", "unknown"),
+        ("(eventually Bank.count == 1) and (always Bank.count <= 1)", "unknown"),
+        ("always (Bank.count == 1 implies (eventually Bank.count == 2))", "conforms"),
+        ("not (always Bank.count == 0)", "conforms"),
+    ],
+)
+def test_only_liveness_may_stay_unjudged_in_a_log_that_passes(check_log, formula, verdict):
+    assert list(list_unchecked(check_log(COUNTED % formula, [CHARGED, CHARGED], verdict))) == [
+        "once"
+    ]
