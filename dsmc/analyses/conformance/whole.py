@@ -83,6 +83,8 @@ class Result(NamedTuple):
     ends_early: bool = False
     #: The checker that has the run, if identical messages had to be kept apart for it.
     unmerged: SystemChecker | None = None
+    #: If that run violates a property: one that violates none, and the checker that has it.
+    satisfying: tuple[SystemChecker, Replay] | None = None
 
 
 class Lowered(NamedTuple):
@@ -183,10 +185,12 @@ class SystemChecker:
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> LogReport:
         """Add the verdict to a report. It is unknown if the clocks or a late start may be at fault."""
-        report, run, _, unmerged = self.decide(report, timeline, max_states)
-        if run and report.conforms and self.finish:
+        result = self.decide(report, timeline, max_states)
+        report = result.report
+        if result.run and report.conforms and self.finish:
+            checker, run = result.satisfying or (result.unmerged or self, result.run)
             with catch_stop() as caught:
-                return self.finish(unmerged or self, report, timeline, run)
+                return self.finish(checker, report, timeline, run)
             return report.retract(caught.reason)
 
         has_failed = not report.conforms and not isinstance(report.reason, Stop)
@@ -251,7 +255,7 @@ class SystemChecker:
         """Add the verdict to a report. Unless it `explains`, it has no traces, reasons or assumptions."""
         self.offer_values(timeline)
         decider = self._make_decider(timeline, max_states)
-        run = None
+        run = satisfying = None
         ends_early = False
         with catch_stop() as caught:
             outcome = decider.decide(self.advise(self, timeline))
@@ -272,7 +276,7 @@ class SystemChecker:
                 if explains:
                     report = self._describe_run(report, timeline, run)
                     if report.violations:
-                        report = self._confirm_violations(report, timeline, max_states)
+                        report, satisfying = self._confirm_violations(report, timeline, max_states)
             else:
                 doubt = ""
                 if may_lack_values:
@@ -291,7 +295,9 @@ class SystemChecker:
             stuck = self._list_stuck(timeline, decider.fronts)
             report = report.retract(caught.reason)
             report = replace(report, unexplained=tuple(map(self._cite, stuck)))
-        return Result(replace(report, states=decider.states), run, ends_early)
+        return Result(
+            replace(report, states=decider.states), run, ends_early, satisfying=satisfying
+        )
 
     def _depends_on_merging(self, run: Replay) -> bool:
         """Return whether a run may be possible only because identical messages are merged."""
@@ -342,19 +348,30 @@ class SystemChecker:
 
     def _confirm_violations(
         self, report: LogReport, timeline: Timeline, max_states: int | None
-    ) -> LogReport:
-        """Given that one matching run has violations, find out whether another has none."""
+    ) -> tuple[LogReport, tuple[SystemChecker, Replay] | None]:
+        """Given a matching run with violations, search for one without. Return it with its checker."""
         violated = {violation.name for violation in report.violations}
         if any(limits_calls(prop) for prop in self.system.properties if prop.name in violated):
-            return replace(report, doubt="it exceeds a bound of the spec, so raise `CALLS`")
+            return replace(report, doubt="it exceeds a bound of the spec, so raise `CALLS`"), None
 
         with catch_stop() as caught, enforce(_AVOIDING_SECONDS):
-            run, doubt = self._observed.find_satisfying_run(timeline, max_states)
+            checker = self._observed
+            run, doubt = checker.find_satisfying_run(timeline, max_states)
+            if run and checker._depends_on_merging(run):
+                checker = checker._unmerged
+                run, doubt = checker.find_satisfying_run(timeline, max_states)
             if run is None:
-                return replace(report, doubt=doubt)
+                return replace(report, doubt=doubt), None
             satisfied = replace(report, violations=())
-            return self._observed.describe_steps(satisfied, run.steps, timeline.ends)
-        return replace(report, doubt=caught.reason)
+            return checker.describe_steps(satisfied, run.steps, timeline.ends), (checker, run)
+        return replace(report, doubt=caught.reason), None
+
+    def is_satisfying(self, run: Replay) -> bool:
+        """Return whether a run is known to violate no property and no guarantee."""
+        if any(find_violations(self.machine, run)):
+            return False
+        judgement = self.judge and self.judge.judge(run)
+        return not (judgement and (judgement.violations or judgement.unchecked))
 
     @cached_property
     def _observed(self) -> SystemChecker:
@@ -374,8 +391,6 @@ class SystemChecker:
         if found.run is None:
             return found
 
-        if self._depends_on_merging(found.run):
-            return self._unmerged.find_satisfying_run(timeline, max_states)
         values = self.machine.decode(found.run.states[-1])
         if any(values[observer.variable] == UNDECIDED for observer in self.system.observers):
             return Avoidance(doubt=TOO_HARD)

@@ -351,3 +351,33 @@ def test_only_liveness_may_stay_unjudged_in_a_log_that_passes(check_log, formula
     assert list(list_unchecked(check_log(COUNTED % formula, [CHARGED, CHARGED], verdict))) == [
         "once"
     ]
+
+
+SHIPMENTS = """
+symbols Order[2]
+event placed(order: Order)
+event shipped(order: Order)
+event alive
+role Shop {
+  var stage: map<Order, 0..2> = [o: 0 for o in Order]
+  var busy: bool = false
+  action first(o in Order) when not busy { emit placed(o); stage[o] := %s; busy := true }
+  action second(o in Order) when not busy { emit placed(o); stage[o] := %s; busy := true }
+  timeout ship(o in Order) when stage[o] == 1 { emit shipped(o); stage[o] := 0; busy := false }
+  action beat { emit alive }
+}
+"""
+
+
+@pytest.mark.parametrize("stages", [("1", "2"), ("2", "1")])
+@pytest.mark.parametrize("options", [{}, {"complete": True}])
+def test_the_run_that_finishes_an_id_must_satisfy_the_properties(check_log, stages, options):
+    text = SHIPMENTS % stages
+    lines = [{"node": "Shop", "event": "placed", "order": "a"}, {"node": "Shop", "event": "alive"}]
+    assert check_log(text, lines, **options).passes
+    check_log(
+        f"{text}invariant kept {{ forall o in Order: Shop.stage[o] != 2 }}",
+        lines,
+        "unknown",
+        **options,
+    )

@@ -19,7 +19,7 @@ from dsmc.analyses.conformance.raw import (
     list_all_emits,
 )
 from dsmc.analyses.conformance.reading import Entry
-from dsmc.analyses.conformance.replay import Replay, list_steps, restore_end, without_bags
+from dsmc.analyses.conformance.replay import Replay, list_steps, replay, restore_end, without_bags
 from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained
 from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Timeline
@@ -228,6 +228,10 @@ def finish_together(
     if event := finisher.find_next(end):
         # This run has work left, but another one with the same lines may not.
         other_end = finisher.search_end(timeline, like=run).found
+        if other_end and not report.violations:
+            other_run = replay(checker.machine, timeline, other_end)
+            if other_run is None or not checker.is_satisfying(other_run):
+                other_end = None  # one and the same run must finish and satisfy the properties
         if other_end is None:
             id = work.list_emitted_ids(event)[0]
             if not checker.complete:
