@@ -19,6 +19,7 @@ from dsmc.checker.details.configuration import (
     read_configuration,
 )
 from dsmc.checker.options import Report
+from dsmc.checker.readings.decide import add_readings
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
 from dsmc.checker.review.loop import INTERNAL_ERROR, describe_missing_review
 from dsmc.checker.review.unseen_rows import list_unseen_rows
@@ -161,7 +162,8 @@ def find_basis(
             configuration = evaluate_configuration(job)
         results = (*results, *(result for report in reports for result in report.results))
         with contain_defect("the search for warnings"):
-            warnings = find_warnings(job, results, (report.system for report in reports[-1:]))
+            variants = (report.system for report in reports[-1:])
+            warnings = find_warnings(job, results, variants, add_readings)
             warnings += tuple(list_own_warnings())
             return Basis(configuration, tuple(dict.fromkeys((*warnings, *reported))), caveats)
         reason = INTERNAL_ERROR

@@ -106,7 +106,7 @@ def test_a_loop_with_pick_tries_every_order(check):
     ids=["stuck", "no_blocking"],
 )
 @pytest.mark.parametrize(("condition", "lines"), [("latest == 2", [6]), ("latest > 0", [])])
-def test_an_order_that_changes_only_a_reading_is_an_error(spec, line, condition, lines):
+def test_an_order_that_changes_only_a_reading_is_an_error(run_dsmc, spec, line, condition, lines):
     text = f"""history k: commit<Shard>
 role Shard[1] {{
   var latest: 0..2 = 0
@@ -122,3 +122,4 @@ role Shard[1] {{
     report = api.check(*dsmc.load(spec(text)))
     assert not report.surprises
     assert list_doubted_lines(report) == lines
+    assert ("error[D881]" in run_dsmc("prove", spec(text)).output) == bool(lines)
