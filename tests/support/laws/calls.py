@@ -106,8 +106,8 @@ class _Caller(Machine):
     """The members that replace a process whose calls have the form `x := rpc.call(server, request)`."""
 
     def __init__(self, use, constants, process):
-        sleeps = any(isinstance(node, ast.Sleep) for node in inside(process))
-        super().__init__("deadline" if constants["TIMEOUT"] or sleeps else "timeout")
+        is_punctual = any(word.is_punctual for word in process.punctuality)
+        super().__init__("deadline" if is_punctual else "timeout")
         self._name, self._constants = use.name.text, constants
         #: The points at which a call is in progress.
         self._pending = []
@@ -129,7 +129,7 @@ class _Caller(Machine):
     def _add_call(self, send, target, at, after):
         """Each attempt sends, starts the timer if there is one, and waits for the reply or the timeout."""
         answered, done, ticks = self.add_point(), self.add_point(), self._constants["TIMEOUT"]
-        expiry, stop = "deadline" if ticks else "timeout", f"{PREFIX}timer := 0"
+        expiry, stop = self.word if ticks else "timeout", f"{PREFIX}timer := 0"
         word, guard, code = self.word, [], [f"{PREFIX}number += 1", send]
         for _ in range(self._constants["RETRIES"] + 1):
             sent = self.add_point()

@@ -79,7 +79,7 @@ class Machine:
         for number, arm in enumerate(arms):
             guard = [arm.when and arm.when.span.text]
             if number in timers:
-                word, guard = "deadline", [f"{timers[number]} == 0", *guard]
+                word, guard = self.word, [f"{timers[number]} == 0", *guard]
             elif isinstance(arm, ast.TimeoutArm):
                 word = "timeout"
             elif isinstance(arm, ast.MessageArm) and not (arm.pattern.arguments or arm.sender):

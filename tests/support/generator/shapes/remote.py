@@ -21,6 +21,7 @@ def write_timed_calls(rng):
             f"{first}; send Release to Store.1; holds := got != none",
         )
     )
+    punctuality = "punctual " if rng.random() < 0.75 else ""
     return f"""spec timed_calls
 import "std/rpc.dsm"
 use rpc: RemoteCall<Holder, Store, 1..2, 1..2> {{ {constants} }}
@@ -29,7 +30,7 @@ role Holder {{
 var holds: bool = false
 var got: option<1..2> = none
 timeout forget when holds and got == none {{ holds := false }}
-punctual process {{ {code} }}
+{punctuality}process {{ {code} }}
 }}
 role Store {{
 timer lease: 0..2 = 0
