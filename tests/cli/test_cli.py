@@ -168,7 +168,7 @@ def test_a_bug_of_ours(counter: Path, monkeypatch: pytest.MonkeyPatch, tmp_path:
 def test_a_bug_is_told_without_a_traceback(
     counter: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    def broken(*_: object) -> None:
+    def broken(*_: object, **__: object) -> None:
         raise ZeroDivisionError("the details")
 
     monkeypatch.setattr(dsmc.checker.api, "check_design", broken)
@@ -326,6 +326,7 @@ def test_ctrl_c_between_models(
     command: str, where: str, as_json: bool, models: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What was found of the first is told."""
+    models.write_text(f"{COUNTER}servers B\n{MODELS}", encoding="utf-8")
     module, name = where.rsplit(".", 1)
     function = getattr(importlib.import_module(f"dsmc.{module}"), name)
     monkeypatch.setattr(f"dsmc.{where}", interrupted(function, after=1))
@@ -469,7 +470,7 @@ def test_test_of_a_folder(models: Path) -> None:
     Path("deep/other.dsm").write_text(
         'model again of "../counter.dsm" { expect below_2 violated }\n', encoding="utf-8"
     )
-    Path("deep/spec_only.dsm").write_text(COUNTER, encoding="utf-8")
+    Path("deep/no_properties.dsm").write_text("message Ping\n", encoding="utf-8")
     result = run("test", "deep")
     assert result.exit_code == 0
     assert "1 model, 0 not as expected" in result.stdout
@@ -561,7 +562,8 @@ def test_the_starter_passes_until_a_fault_is_uncommented(tmp_path, monkeypatch, 
     assert result.exit_code == 0
     assert "exclusive is violated, as expected" in result.stdout
     file.write_text(file.read_text().replace("expect exclusive violated", "expect depth 0"))
-    assert "exclusive is violated, but no `expect` line" in run("check", "shop.dsm").stdout
+    result = run("check", "shop.dsm")
+    assert (result.exit_code, "add `expect exclusive violated`" in result.stdout) == (1, True)
     file.write_text(file.read_text().replace(f"# {fault}", fault))
     assert run("check", "shop.dsm", "-m", "declared_faults").exit_code == 1
 
@@ -772,7 +774,7 @@ role A {
   on Tell { skip }
   on Ping { skip }
 }
-invariant i { true }
+invariant i { A.1.asked or Ping not in network }
 """
 
 

@@ -1,6 +1,5 @@
 """The terminal and the page render one document, and neither parses the other's text."""
 
-import importlib
 import pickle
 
 import click
@@ -55,18 +54,3 @@ def test_the_list_of_reductions_survives_workers_and_the_cache():
     found = replace(found, statistics=replace(found.statistics, reductions=USED))
     loaded = from_data(as_data(Findings(found), None), None)
     assert loaded.outcome.statistics.reductions.items == USED.items
-
-
-@pytest.mark.parametrize(
-    ("module", "names"),
-    [
-        ("reports", "FORMAT as_data write_traces"),
-        ("terminal", "report_text simulation_text proof_text brief outcome table title progress"),
-        ("cli.files", "fmt new"),
-        ("cli.showing", "lower graph explain"),
-        ("cli.suite.cases", "Case Skipped list_findings"),
-    ],
-)
-def test_modules_that_were_split_keep_their_names(module, names):
-    imported = importlib.import_module(f"dsmc.{module}")
-    assert [name for name in names.split() if not hasattr(imported, name)] == []

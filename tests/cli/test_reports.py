@@ -78,7 +78,8 @@ def test_every_command_states_its_basis(run, command):
 
 
 def test_every_file_of_a_test_run_states_the_basis_and_the_gaps(run):
-    Path("gap.dsm").write_text(COUNTER + "invariant zero { n == 0 }\nmodel gap { expect states 3 }")
+    properties = "invariant zero { n == 0 }\ninvariant low { n < 2 }\n"
+    Path("gap.dsm").write_text(COUNTER + properties + "model gap { expect low violated }")
     Path("unused.dsm").write_text(COUNTER)
     result = run("test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github")
     assert result.exit_code == 0

@@ -23,7 +23,7 @@ MODELS = """model good { expect below_2 violated in 2 steps }
 model bad {
   expect below_2 holds
 }
-model large { const N = 999; expect states 1000 }
+model large { const N = 999; expect below_2 violated; expect states 1000 }
 model wrong { const M = 1 }
 """
 
@@ -156,7 +156,7 @@ def test_a_report_never_overwrites_a_spec(run, file):
 def test_update_changes_only_numbers(run, file, mark, newline):
     def encode(states, steps, more):
         text = f"model m {{ expect  states {states}; expect below_2 violated in {steps} }} # é 17\n"
-        text += f"{SPEC}model k {{ const N = 11; expect states {more}}}"
+        text += f"{SPEC}model k {{ const N = 11; expect below_2 violated; expect states {more}}}"
         return (mark + text.replace("\n", newline)).encode()
 
     file.write_bytes(encode(17, "1 step", 5))
@@ -175,7 +175,7 @@ def test_update_changes_only_numbers(run, file, mark, newline):
         ("expect below_2 holds in 5 steps", 1),
         ("const N = 1; expect below_2 violated in 2 steps", 1),
         ("expect all hold", 1),
-        ("const N = 999", 3),
+        ("const N = 999; expect below_2 violated", 3),
     ],
 )
 def test_update_skips_wrong_verdicts_and_incomplete_searches(run, file, lines, code):
@@ -186,11 +186,11 @@ def test_update_skips_wrong_verdicts_and_incomplete_searches(run, file, lines, c
 
 
 def test_update_keeps_an_edit_made_during_the_run(run, file, monkeypatch):
-    def edit_and_check(*args, check=api.check_design):
+    def edit_and_check(*args, check=api.check_design, **options):
         file.write_text("edited")
-        return check(*args)
+        return check(*args, **options)
 
-    file.write_text(SPEC + "model m { expect states 7 }\n")
+    file.write_text(SPEC + "model m { expect below_2 violated; expect states 7 }\n")
     monkeypatch.setattr(api, "check_design", edit_and_check)
     result = run("--update")
     assert (result.exit_code, file.read_text()) == (2, "edited")

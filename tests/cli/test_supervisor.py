@@ -100,7 +100,8 @@ def test_nothing_that_a_library_prints_reaches_the_json(spec):
 @linux
 def test_a_violation_survives_a_kill_during_its_explanation(spec):
     statement = (
-        f"from dsmc.checker import trace_building; trace_building.record = lambda *a, **k: {KILL}"
+        "from dsmc.checker.tracing import trace_building;"
+        f" trace_building.record = lambda *a, **k: {KILL}"
     )
     process = start(statement, spec(TWO_COUNTERS), "--engine=c")
     out = process.communicate(timeout=60)[0]
