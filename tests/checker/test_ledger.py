@@ -219,9 +219,10 @@ def test_only_the_ledger_puts_a_verdict_into_a_result():
     }
     assert setters == {"verdicts.py"}
     builder = texts[ROOT / "dsmc/checker/verdicts.py"]
-    assert not re.search(r"(?<!is )Verdict\.[A-Z]|verdict=", builder)
+    assert not re.search(r"(?<!is )Verdict\.(?!UNKNOWN)[A-Z]|verdict=", builder)
     editors = {path.name for path, text in texts.items() if re.search(r"\bresults=", text)}
-    assert editors == {"verdicts.py"}
+    # A doubt withholds verdicts, and the readings that do not hold are appended as rows.
+    assert editors == {"verdicts.py", "doubts.py", "rows.py"}
     assert len(re.findall(r"\bresults=", builder)) == 1  # `add_details`, which keeps the verdicts
     markers = {path.name for path, text in texts.items() if re.search(r"\bvacuity=", text)}
     assert markers == {"verdicts.py"}

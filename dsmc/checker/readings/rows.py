@@ -6,7 +6,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.expectations import is_accepted
 from dsmc.checker.options import Report
 from dsmc.checker.results import Excuse, Result
-from dsmc.checker.verdicts import add_details, find_named_result, rename_result
+from dsmc.checker.verdicts import add_details, add_vacuity, find_named_result, rename_result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import StatedReading
@@ -62,7 +62,7 @@ def find_reading_result(report: Report, stated: StatedReading) -> Result:
     names = [name for name in stated.requires if name in known] or [stated.subject]
     results = [decided.get(name) or find_named_result(report, name) for name in names]
     cause = next((result for result in results if result.verdict is not Verdict.HOLDS), results[0])
-    cause = replace(cause, excuses=(), excuse_doubt="", vacuity=None, vacuity_doubt="")
+    (cause,) = add_vacuity([replace(cause, excuses=(), excuse_doubt="")], {cause.name: None})
     return replace(rename_result(cause, stated.name), reading=stated, follows_from=cause.name)
 
 

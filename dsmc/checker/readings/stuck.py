@@ -24,7 +24,13 @@ from dsmc.checker.review.antecedents import replace_vacuity
 from dsmc.checker.review.needs import add_vacuous_guarantees
 from dsmc.checker.strategies.explicit import ProgramVariant, list_holding
 from dsmc.checker.strategies.stuck.search import StuckAnswer, StuckQuestion, find_stuck_states
-from dsmc.checker.verdicts import build_results, find_named_result, judge_unsettled
+from dsmc.checker.verdicts import (
+    add_vacuity,
+    add_vacuity_doubts,
+    build_results,
+    find_named_result,
+    judge_unsettled,
+)
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import RESUMABLE, cause_of
 from dsmc.frontend.readings import StatedReading
@@ -173,5 +179,6 @@ def _revise_vacuity(
     restated = find_named_result(run_nested(check, compiled, CheckPurpose.VACUITY), at_rest.name)
     if restated.verdict is Verdict.UNKNOWN:
         return report
-    revised = replace(at_rest, vacuity=restated.vacuity, vacuity_doubt=restated.vacuity_doubt)
-    return replace_vacuity(report, [revised])
+    revised = add_vacuity([at_rest], {at_rest.name: restated.vacuity})
+    revised = add_vacuity_doubts(revised, {at_rest.name: restated.vacuity_doubt})
+    return replace_vacuity(report, revised)
