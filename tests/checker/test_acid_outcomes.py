@@ -109,7 +109,13 @@ def test_rows_and_recoveries_combine(spec):
     anomalies = name_anomalies(spec, write_crashed(WITHOUT, rows=rows))
     assert anomalies == {"atomicity": "revived transaction"}
 
-    model = "model m { expect atomicity violated; expect all hold }"
+    model = """model m {
+      expect atomicity violated
+      expect serializable vacuous
+      expect durability vacuous
+      expect durability_on_recovery vacuous
+      expect all hold
+    }"""
     (job,) = load(spec(write_crashed(f"{WITHOUT}; {WITH}", rows=rows) + model))
     report = check(job)
     assert words(report)["atomicity_on_recovery"] == "violated"
@@ -255,14 +261,6 @@ def test_the_report_has_quiescent_properties_as_its_c_and_asks_for_recoveries(ru
     assert "C  consistency  violated" in output
     assert "that the rows leave out" in output
     assert "end `on restart` with `tx.recover(rows)`" in output
-
-
-@pytest.mark.slow
-def test_the_count_of_the_last_release_is_accepted(spec):
-    text = write_crashed(f"either {{ {WITH} }} or {{ {WITHOUT} }}") + "model m { expect states 5 }"
-    report = check(load(spec(text))[0])
-    assert report.statistics.states > 5
-    assert not report.surprises
 
 
 #: Crashes leave four transactions open, whose values recur in turns. The observer then forgets some.

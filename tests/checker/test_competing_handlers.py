@@ -1,8 +1,8 @@
-"""Warning D804 reports a handler only if it can take a message that a quorum is waiting for."""
+"""D804 reports a handler only if it can take a message that a quorum is waiting for."""
 
 import pytest
 
-from dsmc import check, load
+from dsmc.checker.api import check, load
 
 QUORUM = "on 2 of M(_) when not finished { finished := true; is_open := false }"
 

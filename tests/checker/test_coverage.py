@@ -194,7 +194,7 @@ def test_vacuity_as_an_error(spec: Callable[[str], Path]) -> None:
     text = "spec s\nvar x: 0..1 = 0\naction up when x < 1 { x += 1 }\n"
     text += "invariant i { x == 1 implies x > 0 }\ninvariant v { x > 1 implies x > 2 }\n"
     path = str(spec(text + "model m { expect all hold }"))
-    assert CliRunner().invoke(main, ["test", path]).exit_code == 0
+    assert CliRunner().invoke(main, ["test", path]).exit_code == 3
     result = CliRunner().invoke(main, ["test", path, "--vacuity", "error"])
     assert result.exit_code == 1
     assert "v holds non-vacuously; found: it holds, but vacuously: `x > 1` was" in result.output
@@ -290,7 +290,7 @@ role B {{ volatile n: 0..1 = 0
   on Ping {{ n := 1 - n }} }}
 faults {{ {fault} }}
 invariant fine {{ true }}
-model m {{ expect covered }}
+model m {{ expect covered; expect fine vacuous }}
 """
 
 

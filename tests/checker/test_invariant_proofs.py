@@ -139,7 +139,7 @@ def test_ctrl_c_during_the_proof_ends_the_check(spec, monkeypatch):
 def test_a_short_check_does_not_import_the_learner():
     code = """import sys, dsmc
 (job, *_) = dsmc.load("specs/paxos.dsm", dsmc.Overrides(("PROPOSERS=3",)))
-assert api.check(job).statistics.applied
+assert dsmc.check(job).statistics.applied
 sys.exit("dsmc.search.invariants" in sys.modules)"""
     assert subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=False).returncode == 0
 

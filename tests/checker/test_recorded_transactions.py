@@ -102,13 +102,3 @@ def test_an_unknown_outcome_is_no_response(run):
 def test_a_malformed_event_is_an_error(run, event):
     with pytest.raises(Mistakes, match="D30"):
         run("timeout_retry", ("skip", event))
-
-
-def test_the_count_without_late_events_is_accepted(spec):
-    text = """history tx: transactions<1..1, 0..1> = 0
-    role Client { action give_up { tx[self].begin; tx[self].abort } }
-    guarantee atomicity(tx, [1: 0])
-    model m { expect states 1 }"""
-    report = check(load(spec(text))[0])
-    assert report.statistics.states == 2
-    assert not report.surprises

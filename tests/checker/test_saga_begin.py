@@ -264,11 +264,11 @@ def test_a_leading_keyword_is_moved_behind_the_saga(report_on, statement, repair
     assert [error.help for error in caught.value.diagnostics] == [f"write `{repaired}`"]
 
 
-def test_the_warning_of_a_late_begin_fails_no_strict_check(spec, run_dsmc):
+def test_a_late_begin_is_an_error(spec, run_dsmc):
     text = write_outbox(f"{SAVE}; s.begin").replace("s.end", "s.step(1); s.end")
-    result = run_dsmc("check", spec(text), "--strict")
-    assert "warning[D819]" in result.output
-    assert result.exit_code == 0, result.output
+    result = run_dsmc("check", spec(text))
+    assert "error[D819]" in result.output
+    assert result.exit_code == 2, result.output
 
 
 @pytest.mark.parametrize(

@@ -52,8 +52,10 @@ OR_FINISH = "either {{ done := true }} or {{ {} }}"
 def test_a_selection_keeps_the_verdict(spec, body, guarantee, property, name, verdict):
     (job,) = load(spec(RECORDING.format(body=body, guarantee=guarantee, property=property)))
     alone = check(job, replace(PLAIN, properties=(name,)))
-    assert [(r.name, r.word) for r in alone.results] == [(name, verdict)]
-    assert check(job, PLAIN).result(name).word == verdict
+    assert [(r.name, r.word) for r in alone.results if not r.reading] == [(name, verdict)]
+    whole = check(job, PLAIN)
+    for result in alone.results:
+        assert whole.result(result.name).word == result.word
 
 
 @pytest.mark.parametrize(
@@ -67,7 +69,8 @@ def test_an_observer_is_dropped_where_it_cannot_matter(spec, body, name):
 
 
 def test_a_pin_agrees_with_the_plain_check(spec):
-    property = "eventually p { A.1.done }\nmodel m { expect p never holds }"
+    lines = "expect p never holds; expect linearizable vacuous"
+    property = f"eventually p {{ A.1.done }}\nmodel m {{ {lines} }}"
     text = RECORDING.format(
         body=OR_FINISH.format(WRITE), guarantee="linearizable", property=property
     )
