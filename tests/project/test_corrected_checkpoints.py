@@ -8,8 +8,9 @@ import shutil
 
 import pytest
 
-from dsmc import Limits, Options, Reductions, check, load
+from dsmc import Limits, Options, Reductions, load
 from dsmc.base.frozen import replace
+from dsmc.checker.api import check
 from dsmc.checker.checkpoints.format3 import corrections
 from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.reduce.plan import Generation

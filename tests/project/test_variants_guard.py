@@ -52,7 +52,7 @@ def is_edit(call, programs):
     fields = FIELDS.intersection(keyword.arg for keyword in call.keywords)
     if name_function(call) != "replace" or not (fields and call.args):
         return False
-    if ast.unparse(call.args[0]).endswith("configuration"):  # it has the faults as text
+    if ast.unparse(call.args[0]).endswith(("configuration", "failure")):  # faults as text
         return False
     return bool(fields - SHARED) or is_program(call.args[0], programs)
 
