@@ -145,7 +145,7 @@ def use(name):
     barrier.wait()
     getattr(dsmc, name)
     options = dsmc.Options(engine="z3" if name == "load" else "c", threads=1, depth=3)
-    return api.check(dsmc.load(sys.argv[1])[0], options).result("small").steps
+    return dsmc.check(dsmc.load(sys.argv[1])[0], options).result("small").steps
 
 before, barrier = describe_process(), threading.Barrier(4)
 sys.setswitchinterval(1e-4)
