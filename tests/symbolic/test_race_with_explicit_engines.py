@@ -67,6 +67,30 @@ def test_both_engines_get_the_same_work(explicit_work, symbolic_work):
     assert bool(spent["symbolic"]) == (explicit_work > race.HEAD_START)
 
 
+@pytest.mark.parametrize(
+    ("temporal", "has_delays", "searches"),
+    [(set(), False, 0), (set(), True, 0), ({1}, True, 0), ({1}, False, 1)],
+)
+def test_growth_ends_the_race_unless_lassos_are_sought(temporal, has_delays, searches):
+    attempts = []
+
+    def search():
+        return (yield Attempt(Reason.INITIAL, frozenset({0}), SearchConfig(engine="c")))
+
+    def execute(request):
+        if isinstance(request, SymbolicTurn):
+            return TurnResult(skip_search(Stop(Cause.UNBOUNDED_CHANNEL)), has_ended=True)
+        attempts.append(request)
+        return skip_search(Stop(Cause.UNBOUNDED_CHANNEL))
+
+    # The wide step is charged in advance, so the symbolic engine has the first turn.
+    facts = SystemFacts(width=2_000_000, fixed_width=2_000_000, has_delays=has_delays)
+    query = Query(Question(frozenset({0}), 0, temporal=frozenset(temporal)), facts=facts)
+    found = follow(race.race(query, search()), execute)
+    assert found.statistics.cause is Cause.UNBOUNDED_CHANNEL
+    assert len(attempts) == searches
+
+
 @pytest.fixture
 def begins_early(monkeypatch):
     monkeypatch.setattr(race, "HEAD_START", 0.001)

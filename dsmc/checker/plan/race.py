@@ -107,8 +107,10 @@ class _Rival(Supervisor):
 
         is_finished = not statistics.stopped and question.required <= ledger.decided
         has_all_runs = bool(question.required) and question.required <= ledger.runs.keys()
-        # Single ticks would only find the same growth later, and the check goes on with a cap.
-        piles_up = self._query.facts.has_delays and statistics.cause is Cause.UNBOUNDED_CHANNEL
+        # The explicit engines would only find the same growth later, and the check goes on with a finite
+        # variant. But they alone can find lassos, which is worth the wait unless durations are long.
+        seeks_lassos = bool(question.required_temporal) and not self._query.facts.has_delays
+        piles_up = statistics.cause is Cause.UNBOUNDED_CHANNEL and not seeks_lassos
         return is_finished or has_all_runs or piles_up or question.is_ended_by(ledger.runs)
 
     def accompany(self, attempt: Attempt) -> Steps[SearchOutcome]:
