@@ -172,6 +172,8 @@ class _Asked(Generic[A]):
         self._known: set[Diagnostic] = set()
         self._printed_warnings: set[str] = set()
         self.codes: list[int] = []
+        #: Whether a doubt about the current job was found before its search.
+        self.has_doubt = False
 
     def of(self, file: Path, question: Callable[[], T]) -> T | None:
         """The answer; None if the file has errors or a limit was reached."""
@@ -211,6 +213,7 @@ class _Asked(Generic[A]):
         def analyse() -> tuple[A, Basis]:
             early = find_early_warnings(job, limits, self._properties) if self._warns_early else ()
             self._warn(early)
+            self.has_doubt = not all(diagnostic.is_warning for diagnostic in early)
             found = ask(job)
             basis = base(found)
             if code(found) != SURPRISE:  # a counterexample is real in spite of a doubt
@@ -301,7 +304,9 @@ def run(
 
     def check(job: Job) -> Report:
         job, own_options = questions.apply(job, options)
-        report = check_and_announce(job, own_options, cache, reporter.preview)
+        report = check_and_announce(
+            job, own_options, cache, reporter.preview, has_doubt=asked.has_doubt
+        )
         if folder is not None:
             reports.append(report)
         return report

@@ -8,8 +8,10 @@ import click
 import pytest
 
 import dsmc
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
+from dsmc.base.source import NOWHERE
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
@@ -133,6 +135,16 @@ def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monke
     assert [s.unknown for s in report.surprises if s.property == "shallow"] == [False]
     assert any(s.unknown for s in report.surprises)
     assert "violated in 2 steps" in click.unstyle(report_text(report))
+
+
+@pytest.mark.parametrize("has_doubt", [False, True])
+def test_no_proof_is_announced_after_a_doubt(has_doubt, run_dsmc, spec, monkeypatch):
+    doubts = (Diagnostic("D866", "a row may be missing", NOWHERE),) if has_doubt else ()
+    monkeypatch.setattr("dsmc.checker.review.warnings._list_static", lambda *_: doubts)
+    lines = []
+    monkeypatch.setattr(progress.Display, "add", lambda _, line, *rest: lines.append(line))
+    run_dsmc("check", str(spec(TWO_COUNTERS.replace("99", "9"))))
+    assert ("deep holds" in map(click.unstyle, lines)) is not has_doubt
 
 
 def test_ctrl_c_keeps_no_proof_about_a_spec_with_a_doubt(spec, monkeypatch):
