@@ -84,6 +84,7 @@ class Basis(Frozen):
             "majorities": majorities,
             "partitioned_nodes": partitioned.as_data() if partitioned else None,
             "unpartitioned": list(configuration.unpartitioned),
+            "inferred": {},  # the format has this key, although no event is inferred
             "disk_assumptions": list(configuration.disk),
             "punctual_threads": configuration.list_punctual(),
             "network": configuration.network or None,

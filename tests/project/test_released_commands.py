@@ -36,6 +36,27 @@ PREPARATIONS = {
     ("release_fed9fd90", "client"): "sed -i.old 's/runs=15/faults=[], &/' client.py",
     ("release_c78c0539", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
     ("release_cf67bfbe", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
+    # These passed beside a failure that no line expected, or relied on the order of a set.
+    (
+        "release_c78c0539",
+        "topic",
+    ): "sed -i.old 's/expect stored/expect once violated; &/' topic.dsm",
+    ("release_cf67bfbe", "remote_calls"): (
+        "sed -i.old '/^model no_retry/s/expect/expect pays violated; &/' calls.dsm"
+    ),
+    ("release_cf67bfbe", "database_isolation"): (
+        "sed -i.old '/^model locks/s/expect/expect refused unreachable; &/' isolation.dsm"
+    ),
+    ("release_d6a2fc16", "on_commit"): (
+        "sed -i.old '/^model cut/s/expect/expect mailed_once violated; &/' seats.dsm"
+    ),
+    ("release_d6a2fc16", "order_by_key"): (
+        "sed -i.old '/^model unsorted/s/expect/expect total_order_per_key vacuous; &/' keyed.dsm"
+    ),
+    ("release_fed9fd90", "prove_stated"): "echo 'model main { expect idle vacuous }' >> purse.dsm",
+    ("release_fe982d26", "client"): (
+        "sed -i.old 's/^action visit.*/& allow D881/' scan.dsm; sed -i.old '/ASSUMPTION/d' client.py"
+    ),
     # That release listed the clients of any database under `not_symmetric`. Now the keys of such an
     # entry appear only if the spec tells the clerks apart.
     ("release_c78c0539", "json_keys"): (
