@@ -69,7 +69,9 @@ def test_it_copies_an_example(package, run):
 def test_it_imports_the_standard_components(package, run):
     append(package / "frontend/prelude/std/retry.dsm", "const FROM_THE_WHEEL = true\n")
     imports = 'import "std/retry.dsm"\nimport "std/broadcast.dsm"\n'
-    Path("user.dsm").write_text(imports + "invariant i { FROM_THE_WHEEL }")
+    Path("user.dsm").write_text(
+        imports + "var on_air: bool\ninvariant i { on_air != FROM_THE_WHEEL }"
+    )
     assert "holds" in run("check", "user.dsm")
 
 
@@ -120,7 +122,9 @@ def test_it_prints_the_changelog(package, run):
 
 
 def test_pytest_does_not_recompile_it(package, tmp_path):
-    (tmp_path / "lamp.dsm").write_text("invariant i { true }\nmodel m { expect all hold }")
+    (tmp_path / "lamp.dsm").write_text(
+        "var lit: bool\ninvariant i { not lit }\nmodel m { expect all hold }"
+    )
     (tmp_path / "conftest.py").write_text(
         "import sys\n"
         "def pytest_unconfigure():\n"
