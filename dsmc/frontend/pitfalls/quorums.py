@@ -54,7 +54,8 @@ def check_competition(program: Program, code: RoleCode) -> Iterator[Suspect]:
         if decl.counted and not is_in_process:
             continue  # every `on` handler sees a counted message
         message = wildcard(decl)
-        first_guard, second_guard = _find_guard(first, second), _find_guard(second, first)
+        first_guard = _find_guard(first, second)
+        second_guard = _find_guard(second, first)
         both_take = conj(
             accepts(first.pattern, message, first_guard),
             accepts(second.pattern, message, second_guard),
