@@ -22,7 +22,7 @@ _THRESHOLDS = {
     "PYTHON_STATES": (
         4,
         "checker.plan.attempts checker.plan.symbolic"
-        " checker.strategies.queries checker.strategies.stuck.graphs checker.strategies.stuck.search",
+        " checker.strategies.queries checker.strategies.stuck.graphs",
     ),
     "_SAMPLED_STATES": (4, "checker.strategies.stuck.graphs"),
     "MOST_UNREDUCED_STATES": (16, "checker.plan.schedule"),

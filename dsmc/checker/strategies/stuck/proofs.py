@@ -18,11 +18,9 @@ from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Goal, Reduced, list_names
 from dsmc.reduce.plan import SWITCHES, Reductions
 
-#: These map each state to one that has the same work ahead of it, apart from steps without effect.
-KEEPING_WORK = ("symmetry", "dead_values", "slices", "dead_messages")
 #: The reductions that preserve stuck states (see `reduce.protocol.stuck` for local steps).
 #: `any_order` would add ways out, and partial-order reduction would remove some.
-PRESERVING = (*KEEPING_WORK, "local_steps")
+PRESERVING = ("symmetry", "dead_values", "slices", "dead_messages", "local_steps")
 #: These keep the ways out of each state, but may remove a loop, such as that of an unread counter.
 HIDING_LOOPS = tuple(name for name in PRESERVING if name != "symmetry")
 

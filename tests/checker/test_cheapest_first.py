@@ -1,0 +1,48 @@
+"""A check that passes takes the cheapest way, and does nothing twice."""
+
+import pytest
+
+from dsmc import Options, load
+from dsmc.checker.api import check
+
+#: Its 3,721 states are too many for Python, and too few for reductions.
+COUNTERS = """var a: 0..60 = 0
+var b: 0..60 = 0
+fair action left when a < 60 { a += 1 }
+fair action right when b < 60 { b += 1 }
+never stuck done { a + b == 120 }
+"""
+
+
+def check_text(spec, text):
+    (job,) = load(spec(text))
+    return check(job, Options(threads=1))
+
+
+@pytest.mark.parametrize(("actions", "engine"), [(3, "python"), (120, "c")])
+def test_a_spec_with_much_code_begins_in_c(spec, actions, engine):
+    steps = "".join(f"action step{n} when at == {n} {{ at += 1 }}\n" for n in range(actions))
+    report = check_text(spec, f"var at: 0..200 = 0\n{steps}invariant low {{ at < 200 }}")
+    assert report.attempts[0].statistics.engine.name == engine
+    assert report.result("low").word == "holds"
+
+
+def test_after_a_cheap_search_only_the_unreduced_graph_is_built(spec):
+    report = check_text(spec, COUNTERS)
+    assert report.result("done").word == "holds"
+    (graph,) = (attempt for attempt in report.attempts if attempt.reason == "stuck")
+    assert (graph.statistics.states, graph.statistics.complete) == (61 * 61, True)
+
+
+def test_the_unreduced_graph_finds_a_stuck_state(spec):
+    spinning = """var spin: bool = false
+fair action toggle when a == 60 and b == 0 { spin := not spin }
+"""
+    trapped = COUNTERS.replace("when b < 60", "when b < 60 and (a < 60 or b > 0)")
+    assert check_text(spec, trapped + spinning).result("done").word == "violated"
+
+
+def test_stuck_states_are_sought_in_the_system_of_the_check(spec, monkeypatch):
+    monkeypatch.delattr("dsmc.checker.strategies.stuck.verdicts.lower")
+    report = check_text(spec, COUNTERS + "invariant bounded { a + b <= 120 }")
+    assert report.result("done").word == "holds"
