@@ -4,6 +4,7 @@ fault of the model alone, and under all of them.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from functools import partial
 from itertools import zip_longest
 
@@ -15,6 +16,7 @@ from dsmc.checker.api import Options, Report, program_of
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.nested.parallel import run_checks
 from dsmc.checker.results import Result
+from dsmc.checker.review.availability import demand_partition, lacks_partition
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
@@ -41,6 +43,7 @@ _NO_HISTORY = Diagnostic(
     "declare a `history` and record its events, for example with `begin` and `end`;"
     " a `Database` has one if a guarantee names it",
 )
+_AVAILABLE = "available"
 _CONVERGENT = "convergent"
 #: The test for endless reads gets the time of one search in this many.
 _PROBE_SHARE = 10
@@ -74,6 +77,8 @@ class Matrix(Frozen):
     job: Job
     rows: tuple[Row, ...]
     report: Report
+    #: The histories whose availability is left out, because no model has a partition.
+    unpartitioned: tuple[str, ...] = ()
 
     @property
     def interrupted(self) -> bool:
@@ -94,7 +99,7 @@ class Matrix(Frozen):
             for row in self.rows
             for title in row.strongest
         ]
-        return tuple(warn_of_guarantees(program, holding))
+        return (*warn_of_guarantees(program, holding), *demand_partition(self.job, self.results))
 
 
 class _Task(Frozen):
@@ -119,6 +124,10 @@ def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix
     families = {
         history.name: _select_families(program, history, probe) for history in program.histories
     }
+    unpartitioned = _list_unpartitioned(job, program, families)
+    for name in unpartitioned:
+        families[name] = [family for family in families[name] if not _is_of_availability(family)]
+
     tasks = []
     for faults, clauses in _list_fault_classes(job, program).items():
         faulty = derive(job, faults=clauses).job
@@ -142,7 +151,7 @@ def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix
             cells = tuple(Cell(name, Verdict.UNKNOWN, note=note) for name, _ in task.family.members)
         rows.append(Row(task.faults, task.history.name, task.family, cells))
     interrupted = report.interrupted or stopped == INTERRUPTED
-    return Matrix(job, tuple(rows), replace(report, interrupted=interrupted))
+    return Matrix(job, tuple(rows), replace(report, interrupted=interrupted), unpartitioned)
 
 
 def _check_row(
@@ -165,11 +174,31 @@ def _list_fault_classes(job: Job, program: Program) -> dict[str, list[ast.FaultC
     return {"no faults": [], **kinds, **({"all faults": clauses} if len(kinds) > 1 else {})}
 
 
+def _list_unpartitioned(
+    job: Job, program: Program, families: Mapping[str, list[Family]]
+) -> tuple[str, ...]:
+    """Return the histories whose availability would say nothing, since no model has a partition.
+
+    A spec that states the guarantee itself gets the error of a plain check instead.
+    """
+    stated = {promise.history for promise in program.promises if promise.guarantee == _AVAILABLE}
+    names = tuple(
+        name
+        for name, own in families.items()
+        if name not in stated and any(map(_is_of_availability, own))
+    )
+    return names if names and lacks_partition(job) else ()
+
+
+def _is_of_availability(family: Family) -> bool:
+    return _AVAILABLE in dict(family.members)
+
+
 def _select_families(program: Program, history: History, probe: FamilyChecker) -> list[Family]:
     """Operations can fail to converge only if reads go on forever. Availability needs its events."""
     families = list_families(history, program.promises)
     if any(list_unstated_events(program, history)):
-        families = [family for family in families if "available" not in dict(family.members)]
+        families = [family for family in families if not _is_of_availability(family)]
     others = [family for family in families if family.name != _CONVERGENT]
     if others == families or find_subject(history) is not Subject.OPERATIONS:
         return families

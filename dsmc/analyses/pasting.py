@@ -6,6 +6,9 @@ A lemma is true of the lowered system. To be true of the spec that states it, it
 2. pass the type checker, which rejects a value that has no literal;
 3. leave the steps as they are. For example, a remote call takes its reply and returns in one step,
    but in two if a property reads the replies in flight. The lemma may be false between those two.
+
+A check also rejects a vacuous invariant. Yet induction may need a lemma whose premise is true only in
+unreachable states. Such a lemma is written as a disjunction, which has no premise.
 """
 
 from __future__ import annotations
@@ -13,10 +16,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.analyses.prove import Proof
+from dsmc.analyses.vacuous_proofs import reach_probes
+from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.base.source import Source
+from dsmc.checker.coverage.vacuity import probed
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
@@ -32,16 +38,44 @@ _BATCH = 500
 
 
 def mark_unpastable(proof: Proof, properties: tuple[str, ...] = ()) -> Proof:
-    """Give each lemma that cannot be pasted its `obstacle`. The proof is of the selected `properties`."""
+    """Give each lemma that cannot be pasted its `obstacle`, and each other one a text that passes a check.
+
+    The proof is of the selected `properties`.
+    """
     candidates = [lemma for lemma in proof.lemma_texts if not lemma.obstacle]
     obstacles = dict.fromkeys(candidates, _UNTESTED)
+    exercised: set[Lemma] = set()
     with catch_stop() as caught, overtime():
         if not proof.interrupted:
             obstacles = _find_obstacles(proof, candidates, properties)
-    lemmas = tuple(
-        lemma._replace(obstacle=obstacles.get(lemma, lemma.obstacle)) for lemma in proof.lemma_texts
-    )
-    return replace(proof, lemma_texts=lemmas, interrupted=proof.interrupted or caught.is_interrupt)
+            pastable = [lemma for lemma in candidates if lemma not in obstacles]
+            for start in range(0, len(pastable), _BATCH):
+                exercised.update(_list_exercised(proof.job, pastable[start : start + _BATCH]))
+
+    lemmas = []
+    for lemma in proof.lemma_texts:
+        if obstacle := obstacles.get(lemma, lemma.obstacle):
+            lemmas.append(lemma._replace(obstacle=obstacle))
+        elif lemma in exercised:
+            lemmas.append(lemma)
+        else:
+            lemmas.append(lemma._replace(text=lemma.disjunction))
+    is_interrupted = proof.interrupted or caught.is_interrupt
+    return replace(proof, lemma_texts=tuple(lemmas), interrupted=is_interrupted)
+
+
+def _list_exercised(job: Job, lemmas: Sequence[Lemma]) -> list[Lemma]:
+    """Return the lemmas whose premises a random run reaches, and which are therefore not vacuous."""
+    extended, _ = _add_invariants(job, [lemma.text for lemma in lemmas])
+    by_name = {_name_invariant(line): lemma for line, lemma in enumerate(lemmas, start=1)}
+    system = compile_job(extended, tuple(by_name))
+    with_probes = probed(system)
+    reached = reach_probes(LeapingMachine(with_probes.system), with_probes.probes)
+    return [
+        by_name[prop.name]
+        for number, prop in enumerate(system.properties)
+        if prop.name in by_name and not with_probes.may_be_vacuous(number, reached)
+    ]
 
 
 def _find_obstacles(

@@ -3,23 +3,25 @@
 Example: in `invariant differ { a # b }`, the `#` begins a comment. The spec is valid and the invariant may
 hold, but that verdict is not about the design that its author meant. So the doubt `D835` is an error.
 
-`api.check` judges the system as it is written, and only lists the doubts among its warnings. That serves
-analyses, and comparisons of engines. Whatever shows a verdict to a user calls `api.check_design` instead.
+`api.check` judges the system as it is written, and only lists the doubts among its warnings. It also lets
+a vacuous property hold. That serves analyses, and comparisons of engines. Whatever shows a verdict to a
+user calls `api.check_design` instead, or withholds the verdicts itself if `find_withholding` says so.
 """
 
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, ParamSpec, Protocol, TypeVar
 
+from dsmc.base.caveats import CaveatKind
 from dsmc.base.diagnostics import Diagnostic, refuse_errors
 from dsmc.base.diagnostics.severity import Severity
 from dsmc.base.frozen import replace
 from dsmc.base.limits import stop_only_in_phases
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
-from dsmc.checker.verdicts import has_counterexample, withhold_verdicts
+from dsmc.checker.verdicts import has_counterexample, withhold_vacuous, withhold_verdict
 
 
 class Verdicts(Protocol):
@@ -59,17 +61,47 @@ def apply_doubts(report: V) -> V:
         refuse_errors(report.warnings)
 
     results = report.results
-    surprises = list(report.surprises)
-    for doubt in report.warnings:
-        if doubt.severity is Severity.WARNING:
-            continue
-        if doubt.severity is not Severity.VIOLATION:
-            results = withhold_verdicts(results, f"see {doubt.code}", kept=failing)
-        if not has_run:
+    if note := find_withholding(report.warnings):
+        kept = {result.name for result in failing}
+        results = tuple(
+            result if result.name in kept else withhold_verdict(result, note) for result in results
+        )
+    of_doubts = () if has_run else describe_doubts(report.warnings)
+    report = replace(report, results=results, surprises=(*report.surprises, *of_doubts))
+    return apply_vacuity(report)
+
+
+def find_withholding(diagnostics: Iterable[Diagnostic]) -> str:
+    """Return the note for the verdicts that a doubt takes back, or an empty string if none does."""
+    for diagnostic in diagnostics:
+        if diagnostic.severity not in (Severity.WARNING, Severity.VIOLATION):
+            return f"see {diagnostic.code}"
+    return ""
+
+
+def describe_doubts(diagnostics: Iterable[Diagnostic]) -> tuple[Surprise, ...]:
+    """Return a failure for each doubt among some diagnostics."""
+    failures = []
+    for doubt in diagnostics:
+        if doubt.severity is not Severity.WARNING:
             found = f"{doubt.message} ({doubt.code})"
             is_unknown = doubt.severity is Severity.UNKNOWN
-            surprises.append(Surprise("no doubt", found, unknown=is_unknown, span=doubt.span))
-    return replace(report, results=results, surprises=tuple(surprises))
+            failures.append(Surprise("no doubt", found, unknown=is_unknown, span=doubt.span))
+    return tuple(failures)
+
+
+def apply_vacuity(report: V) -> V:
+    """Return a report in which the properties that fail for their vacuity are unknown."""
+    vacuous = list_vacuous_names(report.surprises)
+    results = tuple(
+        withhold_vacuous(result) if result.name in vacuous else result for result in report.results
+    )
+    return replace(report, results=results)
+
+
+def list_vacuous_names(failures: Iterable[Surprise]) -> set[str]:
+    """Return the properties that fail because no model is known to exercise them."""
+    return {failure.property for failure in failures if failure.kind is CaveatKind.VACUITY}
 
 
 def _list_failing(report: Verdicts) -> list[Result]:

@@ -7,7 +7,7 @@ import functools
 from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Protocol, TypeAlias, TypeVar
 
 import click
 
@@ -15,7 +15,7 @@ from dsmc.base.diagnostics import refuse_errors
 from dsmc.base.diagnostics.severity import Severity
 from dsmc.base.files import format_json
 from dsmc.base.frozen import replace
-from dsmc.base.limits import LimitReached
+from dsmc.base.limits import LimitReached, overtime
 from dsmc.cli.detail import get_text_options
 from dsmc.cli.options import (
     LIMIT,
@@ -54,6 +54,8 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 T = TypeVar("T")
 A = TypeVar("A", bound="Answer")
+#: Makes the verdicts of an analysis unknown that a check would not show, given its warnings and doubts.
+Withholder: TypeAlias = Callable[[A, Sequence["Diagnostic"]], A]
 
 
 class Answer(Protocol):
@@ -172,8 +174,6 @@ class _Asked(Generic[A]):
         self._known: set[Diagnostic] = set()
         self._printed_warnings: set[str] = set()
         self.codes: list[int] = []
-        #: Whether a doubt about the current job was found before its search.
-        self.has_doubt = False
 
     def of(self, file: Path, question: Callable[[], T]) -> T | None:
         """The answer; None if the file has errors or a limit was reached."""
@@ -202,6 +202,7 @@ class _Asked(Generic[A]):
         ask: Callable[[Job], A],
         code: Callable[[A], int],
         base: Callable[[A], Basis],
+        withhold: Withholder[A] | None = None,
     ) -> None:
         """Analyse a job and report the result. Raises `_ReportedInterrupt`."""
         from dsmc.checker.review.warnings import find_early_warnings
@@ -213,9 +214,12 @@ class _Asked(Generic[A]):
         def analyse() -> tuple[A, Basis]:
             early = find_early_warnings(job, limits, self._properties) if self._warns_early else ()
             self._warn(early)
-            self.has_doubt = not all(diagnostic.is_warning for diagnostic in early)
             found = ask(job)
             basis = base(found)
+            if withhold:
+                with overtime():  # a limit that has ended the analysis must not cost its report
+                    found = withhold(found, basis.warnings)
+                basis = basis.drop_withheld_caveats()
             if code(found) != SURPRISE:  # a counterexample is real in spite of a doubt
                 refuse_errors((*early, *basis.warnings))
             return found, basis
@@ -268,16 +272,18 @@ def each(
     reporter: Reporter[A],
     base: Callable[[A], Basis] = _find_plain_basis,
     *,
+    withhold: Withholder[A] | None = None,
     warns_early: bool = True,
 ) -> int:
     """Analyse and report each job, and return the exit code.
 
-    An analysis that varies the job's constants or faults states them with its own `base`.
+    An analysis that varies the job's constants or faults states them with its own `base`. One that can
+    say *holds* needs `withhold`, unless it has applied the doubts itself.
     """
     asked = _Asked(reporter, warns_early=warns_early)
     with contextlib.suppress(KeyboardInterrupt):
         for job in jobs:
-            asked.job(job, ask, code, base)
+            asked.job(job, ask, code, base, withhold)
     if len(asked.codes) < len(jobs):
         click.echo(f"interrupted: {len(asked.codes)} of {len(jobs)} models were checked", err=True)
         asked.codes.append(LIMIT)
@@ -304,9 +310,7 @@ def run(
 
     def check(job: Job) -> Report:
         job, own_options = questions.apply(job, options)
-        report = check_and_announce(
-            job, own_options, cache, reporter.preview, has_doubt=asked.has_doubt
-        )
+        report = check_and_announce(job, own_options, cache, reporter.preview)
         if folder is not None:
             reports.append(report)
         return report

@@ -18,6 +18,7 @@ from dsmc.checker.details.configuration import (
     evaluate_configuration,
     read_configuration,
 )
+from dsmc.checker.doubts import find_withholding
 from dsmc.checker.options import Report
 from dsmc.checker.readings.decide import add_readings
 from dsmc.checker.results import SKIPPED_REVIEWS, Result
@@ -52,6 +53,12 @@ class Basis(Frozen):
     def add_caveats(self, notes: Iterable[str]) -> Basis:
         """Return the basis with the caveats that are among some notes."""
         return replace(self, found=select_caveats((*self.found, *notes)))
+
+    def drop_withheld_caveats(self) -> Basis:
+        """Return the basis without the caveats that say how a property holds, if a doubt takes that back."""
+        if not find_withholding(self.warnings):
+            return self
+        return replace(self, found=tuple(caveat for caveat in self.found if not caveat.property))
 
     def render_lines(self, stated: Container[Caveat] = ()) -> list[str]:
         """Return the lines for a summary, without the caveats that are `stated` elsewhere in it."""

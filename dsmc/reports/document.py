@@ -153,9 +153,10 @@ def outcome(result: Result, *, expected: bool = False) -> str:
         text += " in 1 step" if steps == 1 else f" in {steps} steps"
     if result.reading and (violation := result.describe_violation()):
         text += f": {violation}"
-    if result.vacuity:
+    is_decided = result.verdict is not Verdict.UNKNOWN  # otherwise the note states the vacuity
+    if result.vacuity and is_decided:
         text += f", {click.style(result.vacuity.text, fg='yellow')}"
-    if result.vacuity_doubt:
+    if result.vacuity_doubt and is_decided:
         text += f", {click.style('perhaps vacuously', fg='yellow')}"
     if result.note:
         text += f" ({result.note})"

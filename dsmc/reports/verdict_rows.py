@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 import click
 
-from dsmc.base.caveats import CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
@@ -118,12 +117,7 @@ class VerdictRows:
         return failed.result is not part
 
     def _build_cell(self, result: Result) -> Cell:
-        cell = build_cell(result, expected=is_ruled_out(self._report.job, result))
-        vacuous = (unmet for unmet in self._report.surprises if unmet.kind is CaveatKind.VACUITY)
-        if any(unmet.property == result.name for unmet in vacuous):
-            text = f"{click.style('unknown', fg='yellow')} ({click.unstyle(cell.text)})"
-            return replace(cell, text=text, status=Verdict.UNKNOWN.value)
-        return cell
+        return build_cell(result, expected=is_ruled_out(self._report.job, result))
 
     def _find_failed_part(self, result: Result) -> FailedPart | None:
         report = self._report

@@ -89,7 +89,7 @@ def test_isolation(spec: Write) -> None:
     from tests.support.specs import SKEW
 
     rows = rows_of(SKEW, spec)
-    assert [row.strongest for row in rows] == [("strong_snapshot_isolation",), ("available",)]
+    assert [row.strongest for row in rows] == [("strong_snapshot_isolation",)]
     assert any(cell.guarantee == "repeatable_read" for cell in rows[0].boundary)
 
 

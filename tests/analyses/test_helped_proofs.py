@@ -219,3 +219,28 @@ def test_a_proof_without_lemmas_claims_no_learnt_invariant(run_dsmc, spec):
     output = run_dsmc("prove", spec(text), "--lemmas").output
     assert "and induction without lemmas" in output
     assert "no lemmas" in output
+
+
+def test_pasted_lemmas_are_not_vacuous(run_dsmc, spec):
+    text = """var owners: partial_map<0..1, 1..2> = {}
+    var busy: bool = false
+    var started: 0..2 = 0
+    var logged: 0..2 = 0
+    var alarm: bool = false
+    action take when started < 2 and logged < 2 {
+      owners[started] := started + 1; started += 1; logged += 1; busy := true
+    }
+    action audit when started != logged { alarm := true }
+    invariant calm { not alarm }
+    """
+    (proof,) = json.loads(run_dsmc("prove", spec(text), "--json").stdout)
+    lemmas = [lemma["text"] for lemma in proof["lemmas"] if not lemma["cannot_paste"]]
+    assert any("implies" in lemma for lemma in lemmas)
+    text += "".join(f"invariant lemma_{n} {{ {lemma} }}\n" for n, lemma in enumerate(lemmas))
+    result = run_dsmc("check", spec(text))
+    assert result.exit_code == 0, result.output
+
+
+def test_a_proof_says_how_to_decide_stuck_states(spec):
+    text = "var done: bool = false\naction finish { done := true }\nnever stuck ends { done }"
+    assert "`expect ends unknown`" in get_notes(prove(*load(spec(text))))["ends"]

@@ -1,6 +1,7 @@
 """A spec with a doubt passes no command, and nothing holds in it."""
 
 import json
+import re
 
 import pytest
 
@@ -23,6 +24,14 @@ IDLE_FAULT = """const MOST = 1
 role A { var n: 0..2; action up when n < MOST { n += 1 } }
 faults { crash A at most 1 when self.n == 2 }
 invariant small { A.n <= MOST }
+"""
+READER = """history h: register<0..1> = 0
+role Client { process { begin h.write(1); end h.write; begin h.read; end h.read -> 1 } }
+"""
+VACUOUS = """const MOST = 1
+role A { var n: 0..2; action up when n < MOST { n += 1 } }
+faults { crash A at most 1 }
+invariant idle { A.n == 2 implies A.n <= MOST }
 """
 
 
@@ -141,9 +150,68 @@ def test_the_cache_keeps_no_acceptance(spec, tmp_path):
         dsmc.check(*dsmc.load(spec(text)), cache=cache)
 
 
-@pytest.mark.parametrize("command", ["check", "prove", "tolerate"])
-def test_a_fault_that_cannot_occur_is_unknown(run_dsmc, spec, command):
-    assert run_dsmc(command, spec(IDLE_FAULT)).exit_code == 3
+@pytest.mark.parametrize("options", ["", "--json"])
+@pytest.mark.parametrize(
+    "command",
+    ["check", "prove", "tolerate", "cap", "classify", "solve --for MOST --range MOST=0..1"],
+)
+def test_a_fault_that_cannot_occur_is_unknown(run_dsmc, spec, command, options):
+    result = run_dsmc(*command.split(), spec(IDLE_FAULT + READER), *options.split())
+    assert result.exit_code == 3, result.output
+    assert "see D816" in result.stdout
+    assert not re.search(r"holds(?! +violated\n)", result.stdout)
+
+
+@pytest.mark.parametrize("command", ["check", "tolerate", "classify"])
+def test_availability_needs_a_partition(run_dsmc, spec, command):
+    text = READER + "role Idle {}\nguarantee available(h)\nfaults { crash Idle at most 1 }"
+    result = run_dsmc(command, spec(text))
+    assert (result.exit_code, "error[D861]" in result.stderr) == (2, True), result.output
+
+
+def test_classify_leaves_out_availability_without_a_partition(run_dsmc, spec):
+    result = run_dsmc("classify", spec(READER + "role Idle {}"))
+    assert (result.exit_code, "available" in result.stdout) == (0, False)
+    assert "not classified: the availability of h" in result.stdout
+
+
+@pytest.mark.parametrize("command", ["check", "test", "prove"])
+def test_a_property_that_no_model_exercises_is_unknown_in_json(run_dsmc, spec, command):
+    result = run_dsmc(
+        command, spec(VACUOUS + "model a {}\nmodel b {}" * (command != "prove")), "--json"
+    )
+    entry = json.loads(result.stdout)[-1]["properties"][0]
+    assert (result.exit_code, entry["verdict"], entry["vacuity"]["whole"]) == (3, "unknown", True)
+
+
+@pytest.mark.parametrize(
+    ("model", "word"), [("", "unknown"), ("model m { expect idle vacuous }", "holds")]
+)
+def test_a_property_that_no_model_exercises_is_unknown_in_python(spec, model, word):
+    path = spec(VACUOUS + model)
+    (strict,) = dsmc.check_strictly(dsmc.load(path))
+    assert check(path).result("idle").word == strict.result("idle").word == word
+
+
+@pytest.mark.parametrize(
+    ("command", "exit_code"),
+    [
+        ("tolerate", 3),
+        ("tolerate -D MOST=2", 0),
+        ("solve --for MOST --range MOST=0..1", 3),
+        ("solve --for MOST --range MOST=1..2", 0),
+    ],
+)
+def test_an_analysis_must_exercise_a_property(run_dsmc, spec, command, exit_code):
+    assert run_dsmc(*command.split(), spec(VACUOUS)).exit_code == exit_code
+
+
+@pytest.mark.parametrize("initial", ["", " = 0"])
+def test_the_help_for_a_partial_map_can_be_pasted(spec, initial):
+    text = CODES["D866"].wrong.replace("0..1>\n", f"0..1>{initial}\n", 1).replace("rows", "table")
+    (doubt,) = list_diagnostics(spec(text))
+    mended = text.replace("tx.recover(table)", doubt.help.split("`")[1])
+    assert not list_diagnostics(spec(mended))
 
 
 @pytest.mark.parametrize(

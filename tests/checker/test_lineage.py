@@ -465,7 +465,10 @@ faults { lose Pong at most 1 }
 quiescent answered { A.1.got }
 """
     said = "2 runs; 1 run did not become quiescent: try more --rounds"
-    assert said in checked(spec(text)).output
+    done = checked(spec(text))
+    assert said in done.output
+    assert (done.exit_code, "answered_never_stuck  unknown" in done.output) == (3, True)
+    assert checked(spec(text + "model m { expect answered excuses stuck }")).exit_code == 0
 
 
 @pytest.mark.parametrize(

@@ -163,7 +163,7 @@ def test_a_proof_at_rest_is_not_announced(spec):
 @pytest.mark.parametrize(
     ("command", "output"),
     [
-        ("prove", "needs the state graph"),
+        ("prove", "cannot show that no run gets stuck"),
         ("simulate --runs 5", "at rest"),
         ("check --engine z3", "needs the state graph"),
         ("check --strategy lineage", "D720"),

@@ -233,3 +233,24 @@ def test_the_readings_leave_out_what_the_spec_states(spec, stated, expected):
     program = unchosen(*load(spec(text + "".join(f"guarantee {line}\n" for line in stated))))
     found = [write_guarantee(s.promise) for s in find_readings(program, program.promises[0])]
     assert found == [f"guarantee {line}" for line in expected]
+
+
+@pytest.mark.parametrize("options", ["", "-p fifo_order", "-p no_duplication", "--json"])
+def test_a_simulation_tests_the_readings(run_dsmc, spec, options):
+    result = run_dsmc("simulate", spec(FEED), "--runs", "50", *options.split())
+    assert result.exit_code == 1, result.output
+    assert re.search(r'no_duplication(  violated|",\s+"verdict": "violated)', result.stdout)
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        FEED.replace("= 1", "= 0"),
+        FEED.replace("fifo_order(b)", "fifo_order(b) excuses no_duplication"),
+        FEED + "model m { expect fifo_order excuses no_duplication }",
+    ],
+    ids=["kept", "skipped", "accepted"],
+)
+def test_a_simulation_passes_with_a_reading_that_a_check_passes(run_dsmc, spec, text):
+    result = run_dsmc("simulate", spec(text), "--runs", "50")
+    assert result.exit_code == 0, result.output

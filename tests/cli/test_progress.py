@@ -8,10 +8,8 @@ import click
 import pytest
 
 import dsmc
-from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
-from dsmc.base.source import NOWHERE
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.run import runner
@@ -137,14 +135,16 @@ def test_announced_verdicts_survive_a_stop_in_any_phase(phase, stop, spec, monke
     assert "violated in 2 steps" in click.unstyle(report_text(report))
 
 
-@pytest.mark.parametrize("has_doubt", [False, True])
-def test_no_proof_is_announced_after_a_doubt(has_doubt, run_dsmc, spec, monkeypatch):
-    doubts = (Diagnostic("D866", "a row may be missing", NOWHERE),) if has_doubt else ()
-    monkeypatch.setattr("dsmc.checker.review.warnings._list_static", lambda *_: doubts)
-    lines = []
+def test_a_proof_is_not_announced_as_a_verdict(run_dsmc, spec, monkeypatch):
+    lines, facts = [], []
     monkeypatch.setattr(progress.Display, "add", lambda _, line, *rest: lines.append(line))
-    run_dsmc("check", str(spec(TWO_COUNTERS.replace("99", "9"))))
-    assert ("deep holds" in map(click.unstyle, lines)) is not has_doubt
+    monkeypatch.setattr(progress, "keep", lambda **kept: facts.append(kept))
+    loop = "var last: 0..2 = 0\naction scan { for n in {1, 2} { last := n } }\n"
+    result = run_dsmc("check", spec(loop + "invariant ascending { last != 1 }"))
+    assert "error[D881]" in result.stderr
+    assert lines == ["ascending has no counterexample; its verdict follows"]
+    kept = [entry for fact in facts for entry in fact.get("verdicts", {}).values()]
+    assert {entry["verdict"] for entry in kept} == {"unknown"}
 
 
 def test_ctrl_c_keeps_no_proof_about_a_spec_with_a_doubt(spec, monkeypatch):

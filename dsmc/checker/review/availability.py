@@ -6,15 +6,15 @@ cuts a client off from every server, no design is.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.nested import CheckContext
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
 from dsmc.frontend.project import Job, jobs_in
 from dsmc.frontend.quoting import list_fault_clauses
@@ -42,32 +42,42 @@ class FailedRequest(Frozen):
 
 
 def warn_of_availability(
-    check: CheckContext, program: Program, results: Iterable[Result]
+    job: Job, program: Program, results: Sequence[Result]
 ) -> Iterator[Diagnostic]:
     """Warn of each verdict on `available` that says nothing about the design.
 
     It may hold only because no partition was tried, or fail only because a client is cut off from all
     servers.
     """
-    promises = {p.property: p for p in program.promises if p.guarantee == "available"}
-    if not promises:
-        return
-    has_links = len(list_nodes(program.roles)) > 1
-
+    yield from demand_partition(job, results)
+    promises = _map_availability(program)
     for result in results:
         promise = promises.get(result.name)
-        if promise is None:
-            continue
         if (
-            result.verdict is Verdict.HOLDS
-            and has_links
-            and not _has_model_with_partition(check.job)
-        ):
-            message = f"{result.name} holds, but no partition was tried"
+            promise and result.shown and not promise.words
+        ):  # `majority` and `sticky` excuse such a client
+            yield from _warn_of_isolated_client(program, promise, result.shown)
+
+
+def demand_partition(job: Job, results: Iterable[Result]) -> Iterator[Diagnostic]:
+    """Yield a doubt for each `available` of a spec that holds, although no model has a partition."""
+    program = unchosen(job)
+    holding = {result.name for result in results if result.verdict is Verdict.HOLDS}
+    for name, promise in _map_availability(program).items():
+        if name in holding and lacks_partition(job):
+            message = f"{name} holds, but no partition was tried"
             help = _suggest_fault(find_topology(program, [promise.history]), promise)
             yield Diagnostic("D861", message, promise.span, "no model of this spec has one", help)
-        elif result.shown and not promise.words:  # `majority` and `sticky` excuse such a client
-            yield from _warn_of_isolated_client(program, promise, result.shown)
+
+
+def lacks_partition(job: Job) -> bool:
+    """Return whether a spec has nodes that a partition could separate, but no model that tries one."""
+    has_links = len(list_nodes(unchosen(job).roles)) > 1
+    return has_links and not _has_model_with_partition(job)
+
+
+def _map_availability(program: Program) -> dict[str, Promise]:
+    return {p.property: p for p in program.promises if p.guarantee == "available"}
 
 
 def _has_model_with_partition(job: Job) -> bool:

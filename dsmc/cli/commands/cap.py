@@ -40,11 +40,12 @@ def cap(jobs: Sequence[Job], options: Options, out: Path | None, as_json: bool) 
     Exits with 1 only if a model's `expect cap` is not met, and with 3 if a result is unknown.
     """
     from dsmc.analyses.cap import cap as analyse
+    from dsmc.analyses.withholding import withhold_cap
     from dsmc.reports.commands.cap import as_data, build_document, find_cap_basis
 
     reporter = Reporter(build_document, as_data, as_json, out, _write_traces)
     ask = show_progress(lambda job, watch: analyse(job, options, watch))
-    sys.exit(each(jobs, ask, _code, reporter, find_cap_basis))
+    sys.exit(each(jobs, ask, _code, reporter, find_cap_basis, withhold=withhold_cap))
 
 
 def _write_traces(pictures: Pictures, table: Table) -> list[str]:

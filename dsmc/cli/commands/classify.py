@@ -37,6 +37,7 @@ def classify(jobs: Sequence[Job], options: Options, traces: bool, as_json: bool)
     """
     from dsmc.analyses.classify import Matrix
     from dsmc.analyses.classify import classify as analyse
+    from dsmc.analyses.withholding import withhold_matrix
     from dsmc.reports.commands.classify import (
         as_data,
         build_document,
@@ -50,4 +51,4 @@ def classify(jobs: Sequence[Job], options: Options, traces: bool, as_json: bool)
     def choose_code(matrix: Matrix) -> int:
         return LIMIT if any(map(list_unknown, matrix.rows)) else OK
 
-    sys.exit(each(jobs, ask, choose_code, reporter, find_matrix_basis))
+    sys.exit(each(jobs, ask, choose_code, reporter, find_matrix_basis, withhold=withhold_matrix))

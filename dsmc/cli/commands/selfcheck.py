@@ -35,14 +35,14 @@ def selfcheck(
     comparison incomplete.
     """
     from dsmc.analyses.selfcheck import selfcheck as compare
+    from dsmc.analyses.withholding import withhold_comparison
     from dsmc.engine.outcome import Limits
     from dsmc.reports.commands.selfcheck import as_data, build_document, find_reference_basis
 
     limits = Limits(max_states, max_time, max_memory)
     ask = show_progress(lambda job, watch: compare(job, limits, watch))
-    sys.exit(
-        each(jobs, ask, _code, Reporter(build_document, as_data, as_json), find_reference_basis)
-    )
+    reporter = Reporter(build_document, as_data, as_json)
+    sys.exit(each(jobs, ask, _code, reporter, find_reference_basis, withhold=withhold_comparison))
 
 
 def _code(found: Comparison) -> int:

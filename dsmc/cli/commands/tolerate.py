@@ -98,7 +98,8 @@ def tolerate(
     Reports the largest budgets under which it holds and the smallest that violate it. Exits with 1
     only if a model's `tolerates` expectation is not met, and with 3 if a result is unknown.
     """
-    from dsmc.reports.commands.tolerate import build_document, render_data
+    from dsmc.analyses.withholding import withhold_tolerance
+    from dsmc.reports.commands.tolerate import build_document, find_tolerance_basis, render_data
 
     lattices = Pictures(out)
 
@@ -110,7 +111,10 @@ def tolerate(
         partial(build_document, traces=traces, pin=pin), render_data, as_json, out, write
     )
     analyse = partial(_analyse, replace(options, properties=properties), is_overridden)
-    code = each(jobs, show_progress(analyse), _choose_exit_code, reporter)
+    ask = show_progress(analyse)
+    code = each(
+        jobs, ask, _choose_exit_code, reporter, find_tolerance_basis, withhold=withhold_tolerance
+    )
     lattices.end()
     sys.exit(code)
 

@@ -112,8 +112,6 @@ def _print_text(facts: dict[str, Any]) -> None:
 
 def _describe(verdict: dict[str, Any]) -> str:
     text: str = verdict["word"]
-    if verdict["vacuity"] and verdict["vacuity"].get("whole"):
-        text += ", but vacuously"
     if verdict["note"]:
         text += f" ({verdict['note']})"
     return text

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator, Sequence
+from typing import Any
 
 import click
 
@@ -10,9 +11,11 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.comparison.strict.suite import SuiteFindings
+from dsmc.checker.doubts import list_vacuous_names
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.cli.suite.failure_texts import add_comparison
+from dsmc.engine.outcome import Verdict
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
@@ -148,7 +151,12 @@ def _mark_failed(case: Case, failures: Sequence[Surprise]) -> Case:
     data = case.data
     if data:
         surprises = [*data["surprises"], *map(describe_surprise, failures)]
-        data = data | {"as_expected": False, "surprises": surprises}
+        vacuous = list_vacuous_names(failures)
+        properties = [
+            _mark_vacuous(entry) if entry["name"] in vacuous else entry
+            for entry in data["properties"]
+        ]
+        data = data | {"as_expected": False, "surprises": surprises, "properties": properties}
     section = case.section
     if section:
         mark = "violated" if is_certain else "unknown"
@@ -158,3 +166,12 @@ def _mark_failed(case: Case, failures: Sequence[Surprise]) -> Case:
     status = Status.FAILED if is_certain else Status.UNKNOWN
     # New counts would not make the model pass.
     return replace(case, status=status, data=data, section=section, updates=())
+
+
+def _mark_vacuous(entry: dict[str, Any]) -> dict[str, Any]:
+    """Make the JSON entry of a vacuous property unknown. Its result may have stayed in a worker."""
+    unknown = Verdict.UNKNOWN.value
+    revised = entry | {"verdict": unknown, "word": unknown, "note": "no model exercises it"}
+    if "clauses" in entry:
+        revised["clauses"] = list(map(_mark_vacuous, entry["clauses"]))
+    return revised

@@ -9,6 +9,7 @@ A key that is listed is always judged. So one recovery that is certain to list e
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from dsmc.base.diagnostics import Diagnostic
@@ -45,9 +46,9 @@ def _check_guarantee(
     """Check the rows that a guarantee names, or else those that the recoveries report."""
     name = promise.stated_by or promise.guarantee
     key_type, _ = history.get_row_types()
-    every_key = "[k: rows.get(k) for k in Key]"
     if isinstance(promise, RowsPromise):
         if _lists_existing_rows(promise.rows):
+            every_key = _write_every_key(history, promise.rows)
             yield _describe_absent_keys(promise.span, f"{name}({history.name}, {every_key})")
         elif key := _find_unlisted_key(promise.rows, key_type):
             yield Diagnostic(
@@ -64,6 +65,7 @@ def _check_guarantee(
     sparse = [event for event in recoveries if _omits_absent_keys(event.args[0])]
     if sparse and not has_shards:
         for event in sparse:
+            every_key = _write_every_key(history, event.args[0])
             yield _describe_absent_keys(event.span, f"{history.name}.recover({every_key})")
     elif not any(lists_all_keys(event.args[0], key_type) for event in recoveries):
         yield Diagnostic(
@@ -81,9 +83,22 @@ def _describe_absent_keys(span: Span, example: str) -> Diagnostic:
         "D866",
         "`atomicity` and `durability` cannot see that a row is missing",
         span,
-        "only the keys that this partial map has are judged",
-        f"list every key, as in `{example}`",
+        "a key that this partial map lacks is not judged, so a lost row would pass",
+        f"give each missing key a value, as in `{example}`",
     )
+
+
+def _write_every_key(history: History, rows: x.Expr) -> str:
+    """Return the text of a map with all keys, in which a missing row has the history's initial value."""
+    key_type, value_type = history.get_row_types()
+    is_name = re.fullmatch(r"[\w.]+", rows.span.text)
+    name = rows.span.text if is_name else "rows"
+    match history.start:
+        case (1, initial):  # the option `some(initial)`
+            value = f"(if k in {name} then {name}[k] else {show(value_type, initial)})"
+        case _:
+            value = f"{name}.get(k)"
+    return f"[k: {value} for k in {t.show(key_type)}]"
 
 
 def _find_unlisted_key(rows: x.Expr, key_type: t.Type) -> str:

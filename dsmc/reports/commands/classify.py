@@ -27,10 +27,16 @@ def build_document(matrix: Matrix, *, traces: bool) -> Document:
     lost = [cell.result for row in matrix.rows for cell in row.boundary if cell.result]
     counterexamples = [result.trace for result in lost if result.trace]
     details = _explain_unknown(matrix.rows)
+    notes = list(describe_unused(list_unused_settings(matrix.job)))
+    if matrix.unpartitioned:
+        notes.append(
+            f"not classified: the availability of {', '.join(matrix.unpartitioned)}, because no model"
+            " has a partition; see `dsmc cap`"
+        )
     return Document(
         title(matrix.report),
         Table(("faults", "history", "family", "holds", "violated"), rows),
-        notes=describe_unused(list_unused_settings(matrix.job)),
+        notes=notes,
         traces=counterexamples if traces else [],
         details="".join(f"{line}\n" for line in details),
         page_table=_tabulate_guarantees(matrix),

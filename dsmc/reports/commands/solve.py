@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from collections.abc import Sequence
 from typing import Any
 
@@ -70,16 +69,12 @@ def find_solution_basis(table: run.Table) -> Basis:
     values = {name: " or ".join(map(str, numbers)) for name, numbers in tried.items()}
     reports = [row.report for row in table.rows if row.report]
     warnings = [warning for report in reports for warning in report.warnings]
-    # Some values may leave a fault nothing to strike, as one node does for a partition.
-    idle = Counter(warning.span for warning in warnings if warning.code == "D816")
-    for position, warning in enumerate(warnings):
-        if warning.code == "D816" and idle[warning.span] < len(reports):
-            warnings[position] = replace(warning, is_advisory=True)
 
     configuration = read_configuration(table.job, values)
     configuration = replace(configuration, defaults=configuration.defaults.difference(values))
     caveats = (caveat for row in table.rows if row.report for caveat in row.report.caveats)
-    return Basis(configuration, tuple(dict.fromkeys(warnings))).add_caveats(caveats)
+    basis = Basis(configuration, tuple(dict.fromkeys(warnings))).add_caveats(caveats)
+    return basis.drop_withheld_caveats()
 
 
 def as_data(table: run.Table) -> dict[str, Any]:

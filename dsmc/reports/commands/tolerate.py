@@ -14,7 +14,10 @@ from dsmc.checker.comparison.tolerance.pins import describe_pin
 from dsmc.checker.comparison.tolerance.results import Profile, Tolerance
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.options import within
+from dsmc.checker.review.availability import demand_partition
+from dsmc.checker.review.unseen_rows import list_unseen_rows
 from dsmc.engine.outcome import Verdict
+from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Document, Table, build_cell, is_listed, name_property, title
 from dsmc.reports.json import of_job
 from dsmc.traces.model import Trace
@@ -55,6 +58,13 @@ def build_document(found: Tolerance, *, traces: bool, pin: bool) -> Document:
         page_table=Table(("property and faults", "verdict"), page_rows),
         lattices=[(f"Fault budgets of {p.prop.name}", partial(render_dot, p)) for p in varying],
     )
+
+
+def find_tolerance_basis(found: Tolerance) -> Basis:
+    """Return the basis of the verdicts at the boundaries."""
+    list_own_warnings = partial(demand_partition, found.job, found.results)
+    basis = find_basis(found.job, found.results, list_own_warnings=list_own_warnings)
+    return basis.add_caveats(list_unseen_rows(found.system))
 
 
 def render_pins(found: Tolerance) -> str:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
 from dsmc.checker.comparison.tolerance.inference import list_implied, may_cut_off
@@ -66,6 +68,13 @@ class Profile:
                 if known is None or _is_stopped(known.result):
                     self.evidence[implied] = unconfirmed
             self._unconfirmed.clear()
+
+    def revise(self, revise_result: Callable[[Result], Result]) -> Profile:
+        """Return the profile with a function applied to the result at each budget."""
+        revised = Profile(self.lattice, self.prop, self.reading)
+        for point, evidence in self.evidence.items():
+            revised.evidence[point] = Evidence(revise_result(evidence.result), evidence.checked_at)
+        return revised
 
     def conjoin(self, other: Profile) -> Profile:
         """Return the profile of this property and another together: at each budget, the worse verdict."""

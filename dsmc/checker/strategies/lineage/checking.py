@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.enumeration import may_enumerate
@@ -27,8 +27,9 @@ from dsmc.checker.strategies.lineage.search import Found, Search
 from dsmc.checker.verdicts import judge_run, judge_unexplained
 from dsmc.engine.outcome import Engine, Rounds, Run, Statistics, Verdict
 from dsmc.engine.stop import Cause, catch_stop
-from dsmc.frontend.compile import compile_job
+from dsmc.frontend.compile import compile_job, unchosen
 from dsmc.frontend.project import Job
+from dsmc.frontend.readings import find_all_readings
 from dsmc.frontend.typecheck.models import ExpectAll, ExpectClass, ExpectProperty, ExpectTolerance
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import stmt as s
@@ -36,6 +37,7 @@ from dsmc.ir import system as y
 from dsmc.ir.access import find_observed_channels, find_renumbered_channels
 from dsmc.ir.expr import TRUE
 from dsmc.ir.faults import FAULTS, Trait, list_faults
+from dsmc.ir.history import STUCK
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices
 from dsmc.smt.solving import Clock, GaveUp
@@ -127,6 +129,8 @@ class _Checking:
         self._search = Search(schedule, self._clock)
         self._runner = Runner(options.limits)
         self._stopped = ""
+        #: For each property that is judged at rest, the number of its runs that did not get there.
+        self._restless: dict[str, int] = {}
 
     def report(self, announce: Listener) -> Report:
         results = tuple(
@@ -151,7 +155,15 @@ class _Checking:
             rounds=rounds,
             interrupted=statistics.cause is Cause.INTERRUPTED,
             attempts=tuple(self._runner.log),
+            readings=tuple(self._list_open_readings()),
         )
+
+    def _list_open_readings(self) -> Iterator[Result]:
+        """Yield *unknown* for the reading that no run is stuck, if some run may be."""
+        for stated in find_all_readings(unchosen(self._job)):
+            if stated.word == STUCK and (count := self._restless.get(stated.subject)):
+                note = f"{_runs(count)} may be stuck: try more --rounds, or the default search"
+                yield Result(stated.placeholder, Verdict.UNKNOWN, note=note, reading=stated)
 
     def _result(self, number: int, announce: Listener) -> Result:
         prop = self._system.properties[number]
@@ -195,6 +207,7 @@ class _Checking:
             told += "; no step is ever enabled"
         elif not isinstance(prop, y.Invariant) and (restless := found.runs - found.at_rest):
             told += f"; {_runs(restless)} did not become quiescent: try more --rounds"
+            self._restless[prop.name] = restless
         return Result(prop, Verdict.UNKNOWN, note=told, own=NONE)
 
     @overtime()
