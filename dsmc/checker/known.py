@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.base.frozen import replace
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
-from dsmc.ir.system import System
+from dsmc.ir.system import NoError, Property, System
 
 
 class KnownResults:
@@ -29,11 +30,25 @@ class KnownResults:
         self.decided: dict[str, Result] = {}
         #: Sees each result first, and may end the check by an exception.
         self.inspect: Callable[[Result], None] = lambda _: None
+        #: Is called after each new verdict, if the check may end early.
+        self.on_verdict: Callable[[], None] | None = None
+        #: The properties that stand for readings (see `readings.sharing`), and are not shown.
+        self.shared_readings: frozenset[str] = frozenset()
 
     def begin(self, system: System) -> None:
         """Record the system whose properties are checked."""
         self.system = system
-        self._on_compiled(system)
+        self._on_compiled(replace(system, properties=self.list_properties()))
+
+    def list_properties(self) -> tuple[Property, ...]:
+        """Return the spec's own properties."""
+        properties = self.system.properties if self.system else ()
+        return tuple(prop for prop in properties if prop.name not in self.shared_readings)
+
+    def list_undecided(self) -> list[Property]:
+        """Return those without a verdict. No search goes on for range errors alone, so they do not count."""
+        undecided = (prop for prop in self.list_properties() if prop.name not in self.decided)
+        return [prop for prop in undecided if not isinstance(prop, NoError)]
 
     def add(self, result: Result) -> None:
         """Store a result, and pass it on.
@@ -41,13 +56,17 @@ class KnownResults:
         A violation arrives twice: first without a trace (`is_unexplained`), and then with one. The bare form
         never replaces a result that is already stored.
         """
+        if result.name in self.shared_readings:
+            return
         self.inspect(result)
         if result.is_unexplained:
             stored = self.decided.setdefault(result.name, result)
             if stored is result:
                 self._on_validated(result)
-            return
-        if result.verdict is not Verdict.UNKNOWN:
-            self.decided[result.name] = result
-        if self._announce:
-            self._announce(result)
+        else:
+            if result.verdict is not Verdict.UNKNOWN:
+                self.decided[result.name] = result
+            if self._announce:
+                self._announce(result)
+        if self.on_verdict:
+            self.on_verdict()

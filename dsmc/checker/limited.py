@@ -72,7 +72,8 @@ def report_abandoned(
         is_enough = options.first and has_counterexample(known.decided.values())
         if is_enough and cause_of(stop) is not Cause.INTERRUPTED:
             stop = FIRST_FOUND
-        return _report_known(job, known.system, known.decided, stop, seconds)
+        system = replace(known.system, properties=known.list_properties())
+        return _report_known(job, system, known.decided, stop, seconds)
     return _report_undecided(job, options, stop, seconds)
 
 

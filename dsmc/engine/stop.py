@@ -30,7 +30,7 @@ class Cause(enum.Enum):
     OUT_OF_MEMORY = "out of memory"
     PARTITION_LOST = "a worker or node of the cluster was lost"
     UNBOUNDED_CHANNEL = "the messages in flight grow without bound"
-    FIRST_FOUND = "only the first violation was requested"
+    FIRST_FOUND = "the check ended at a violation"
     LOST_TRACE = "a trace could not be reconstructed"
     ALARM = "a possible violation has to be confirmed"
     UNSUPPORTED = "the symbolic engine cannot handle {}"

@@ -14,6 +14,7 @@ import click
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.options import Report
 from dsmc.checker.results import Result
 from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Verdict
@@ -33,7 +34,6 @@ from dsmc.traces.formats import Detail
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.analyses.simulation import Simulation
-    from dsmc.checker.options import Report
 
 Row = tuple[str, Cell]
 
@@ -54,8 +54,10 @@ class VerdictRows:
 
         expectations = report.job.expectations
         named = {*selected, *(e.name for e in expectations if isinstance(e, ExpectProperty))}
+        has_ended_early = isinstance(report, Report) and report.has_ended_early
         for result in report.results:
-            self._add(result, is_named=result.name in named)
+            if not (has_ended_early and result.is_unchecked):  # one note lists those
+                self._add(result, is_named=result.name in named)
 
     def _add(self, result: Result, *, is_named: bool) -> None:
         prop = result.prop

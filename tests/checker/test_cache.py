@@ -366,7 +366,7 @@ def test_the_last_one_is_the_first(spec: Callable[[str], Path], searches: list[i
     assert (result.word, result.steps) == ("violated", 2)
     assert result.note == "the previous counterexample, replayed"
     assert result.trace is not None
-    assert report.result("even").note == "only the first violation was requested"
+    assert report.result("even").note == "the check ended at a violation"
     searched = first(spec(counter(5, "more")))
     assert len(searches) == 2
     assert (searched.result("small").steps, searched.result("small").note) == (2, "")
@@ -404,7 +404,7 @@ def test_the_first_is_enough_without_a_cache(spec: Callable[[str], Path], engine
     assert words(report) == {
         "small": "violated", "even": "unknown", "two": "reachable", "no_range_error": "unknown"
     }  # fmt: skip
-    assert report.statistics.stopped == "only the first violation was requested"
+    assert report.statistics.stopped == "the check ended at a violation"
     assert words(check(job, Options(engine=engine)))["even"] == "violated"
 
 

@@ -57,6 +57,7 @@ OTHER_OPTIONS = {
     "explain_expected": {"explain_expected": False},
     "traces_witnesses": {"traces_witnesses": False},
     "first": {"first": True},
+    "keep_going": {"keep_going": True},
     "checkpoint": {"checkpoint": "saved"},
     "resume": {"checkpoint": "saved", "resume": True},
     "coverage": {"coverage": True},

@@ -51,6 +51,8 @@ def compare_acceptances(report: Report, options: Options) -> Report:
     """
     if not (report.is_compiled and options.explores_states) or report.interrupted:
         return report
+    if report.has_ended_early:
+        return report
     unmet = list(report.surprises)
     holding = {result.name: result for result in report.results if result.verdict is Verdict.HOLDS}
     for line in report.job.acceptances:

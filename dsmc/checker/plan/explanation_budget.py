@@ -23,6 +23,8 @@ class ExplanationBudget:
         #: The work of all attempts that have ended, and the part that went to explanations.
         self.total = 0.0
         self.spent = 0.0
+        #: Whether an explanation is under way. It goes on after the countdown of a failed check.
+        self.is_in_use = False
 
     def allow(self, most: float, share: float = 1, running: float = 0) -> float:
         """Return the work for the next explanation: a `share` of what is left, up to `most`.
@@ -47,7 +49,12 @@ class ExplanationBudget:
         Yield a supervisor for the block's searches, which abandons them once the block has done `work`.
         """
         before = self.total
-        yield self.limit(work)
+        was_in_use = self.is_in_use
+        self.is_in_use = True
+        try:
+            yield self.limit(work)
+        finally:
+            self.is_in_use = was_in_use
         self.spent += self.total - before
 
 

@@ -47,7 +47,7 @@ def add_readings(check: CheckContext, variant: JobVariant, report: Report) -> Re
 
     options = check.find_options_left()
     options = replace(options, limits=replace(options.limits, enough=frozenset()))
-    runner = Runner(options.limits, check.runner.watch)
+    runner = Runner(options.limits, check.runner.watch, check.runner.countdown)
     if report.interrupted:
         runner.notice(INTERRUPTED)
     check = replace(check, options=options, runner=runner)
@@ -86,6 +86,9 @@ class _Decider:
         self.report = report
         #: The results so far, by the names of the readings.
         self.decided: dict[str, Result] = {}
+        #: The parts of readings that the main search has proved, and those that are also never stuck.
+        self._shared = {result.name: result for result in report.shared_proofs}
+        self._never_stuck: set[str] = set()
         #: The properties and readings that hold, so that their own readings are due.
         self._holding = {result.name for result in report.results if _is_proved(result)}
 
@@ -95,21 +98,55 @@ class _Decider:
         A reading whose weaker form is violated gets no result, because one run explains both.
         """
         stuck = [stated for stated in readings if stated.word == STUCK]
-        self._decide(stuck, self._search_stuck_states)
-
         others = [stated for stated in readings if stated.word != STUCK]
+        shared = [stated for stated in self._list_due(others) if self._is_shared(stated)]
+        self._decide_stuck_states(self._list_due(stuck), shared)
+        proved = self._list_due([stated for stated in shared if self._needs_no_search(stated)])
+        self._record(proved, [self._shared[self._list_parts(stated)[0]] for stated in proved])
+
         if not (self.report.statistics.applied or self.report.statistics.stopped):
             # In a larger system, one reading could prevent the reductions that another needs.
             self._decide([stated for stated in others if stated.can_share], self._search_together)
         for stated in sorted(others, key=lambda stated: not stated.can_share):
             self._decide([stated], self._search_alone)
 
+    def _list_parts(self, stated: StatedReading) -> Sequence[str]:
+        assert stated.promise is not None
+        return list_properties(self._program, stated.promise)
+
+    def _is_shared(self, stated: StatedReading) -> bool:
+        """Return whether the main search has proved a reading, apart from stuck states."""
+        return all(name in self._shared for name in self._list_parts(stated))
+
+    def _needs_no_search(self, stated: StatedReading) -> bool:
+        """Return whether a shared reading is also proved for the runs that never come to rest."""
+        forbids_stuck_states = self._choose_progress(stated).progress is ProgressForm.NEVER_STUCK
+        return not forbids_stuck_states or stated.name in self._never_stuck
+
+    def _decide_stuck_states(self, stuck: _Readings, shared: _Readings) -> None:
+        """Decide the readings about stuck states. Their search also serves the `shared` readings."""
+        promises = map(self._choose_progress, shared)
+        further = [promise for promise in promises if promise.progress is ProgressForm.NEVER_STUCK]
+
+        def search(readings: _Readings) -> list[Result]:
+            from dsmc.checker.readings.stuck import decide_stuck_states
+
+            found = decide_stuck_states(self._check, self._variant, self.report, readings, further)
+            self.report = found.report
+            self._never_stuck = found.never_stuck
+            return found.results
+
+        if stuck or further:
+            self._record(stuck, self._run_limited(search, stuck))
+
     def _decide(self, readings: _Readings, search: Callable[[_Readings], list[Result]]) -> None:
         """Run a search for those of some readings that are due, and record its results."""
         due = self._list_due(readings)
-        if not due:
-            return
-        for stated, result in zip(due, self._run_limited(search, due), strict=True):
+        if due:
+            self._record(due, self._run_limited(search, due))
+
+    def _record(self, readings: _Readings, results: list[Result]) -> None:
+        for stated, result in zip(readings, results, strict=True):
             if not self._holding.issuperset(stated.requires):
                 continue
             result = replace(rename_result(result, stated.name), reading=result.reading or stated)
@@ -151,14 +188,6 @@ class _Decider:
         return [
             Result(stated.placeholder, Verdict.UNKNOWN, note=caught.reason) for stated in readings
         ]
-
-    def _search_stuck_states(self, readings: _Readings) -> list[Result]:
-        from dsmc.checker.readings.stuck import decide_stuck_states
-
-        self.report, results = decide_stuck_states(
-            self._check, self._variant, self.report, readings
-        )
-        return results
 
     def _search_together(self, readings: _Readings) -> list[Result]:
         promises = [self._choose_progress(stated) for stated in readings]

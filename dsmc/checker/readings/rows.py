@@ -13,6 +13,14 @@ from dsmc.frontend.readings import StatedReading
 from dsmc.ir.history import STUCK
 
 
+def set_readings_aside(report: Report, names: frozenset[str]) -> Report:
+    """Take the shared readings out of the results of a report, and keep those that hold for later."""
+    own = tuple(result for result in report.results if result.name not in names)
+    shared = (result for result in report.results if result.name in names)
+    proved = tuple(result for result in shared if result.verdict is Verdict.HOLDS)
+    return replace(report, results=own, shared_proofs=proved)
+
+
 def list_failed_readings(report: Report) -> list[Result]:
     """Return the results of the readings that are violated or unknown. Only those get a row."""
     return [result for result in report.readings if result.verdict is not Verdict.HOLDS]
@@ -39,6 +47,8 @@ def add_excuses(report: Report) -> Report:
         stated = failed.reading
         assert stated is not None
         owner = results[stated.subject]
+        if failed.is_unchecked:
+            continue
         if failed.verdict is Verdict.UNKNOWN:
             doubt = f"its reading {failed.name} is unknown: {failed.note}"
             results[owner.name] = replace(owner, excuse_doubt=owner.excuse_doubt or doubt)

@@ -32,10 +32,11 @@ from dsmc.checker.verdicts import (
     judge_unsettled,
 )
 from dsmc.engine.outcome import Verdict
-from dsmc.engine.stop import RESUMABLE, cause_of
+from dsmc.engine.stop import RESUMABLE, Cause, cause_of
+from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.readings import StatedReading
 from dsmc.frontend.variants import JobVariant, restate_progress
-from dsmc.ir.history import ProgressForm
+from dsmc.ir.history import ProgressForm, Promise
 from dsmc.ir.protocol import Program
 
 #: A sentence names this many of the steps that repeat.
@@ -51,21 +52,42 @@ class _Answer(NamedTuple):
     is_endless: bool = False
 
 
-def decide_stuck_states(
-    check: CheckContext, variant: JobVariant, report: Report, readings: Sequence[StatedReading]
-) -> tuple[Report, list[Result]]:
-    """Return the report with what follows for its own results, and a result for each reading.
+class StuckReadings(NamedTuple):
+    """What one search for stuck states has found."""
 
-    Raises `Mistakes`.
+    #: The report, with what follows for its own results.
+    report: Report
+    #: A result for each reading.
+    results: list[Result]
+    #: Those of the further guarantees that are proved never to be stuck.
+    never_stuck: set[str]
+
+
+def decide_stuck_states(
+    check: CheckContext,
+    variant: JobVariant,
+    report: Report,
+    readings: Sequence[StatedReading],
+    further: Sequence[Promise],
+) -> StuckReadings:
+    """Decide the readings about stuck states. Raises `Mistakes`.
+
+    The same search tries to prove that some `further` guarantees, which hold at rest, are never stuck.
     """
-    names = tuple(stated.subject for stated in readings)
-    variant = replace(variant, properties=names)
+    subjects = tuple(stated.subject for stated in readings)
+    variant = replace(variant, properties=subjects)
+    parts = {list_properties(variant.program, promise)[-1]: promise.property for promise in further}
+    names = (*subjects, *parts)
+    to_prove = (
+        replace(promise, progress=ProgressForm.NEVER_STUCK_IF_JUDGED) for promise in further
+    )
+    searched = JobVariant(variant.job, names, (*variant.guarantees, *to_prove), variant.rewrite)
     # Lowering the variant is worth its cost only if that changes what the states record.
-    system = variant.system if report.system.observers else report.system
+    system = searched.system if report.system.observers else report.system
     growing = report.shortcut.unbounded if report.shortcut else frozenset()
-    is_optional = all(is_accepted(report.job, stated) for stated in readings)
+    is_optional = not further and all(is_accepted(report.job, stated) for stated in readings)
     work = schedule.ACCEPTED_STUCK_WORK if is_optional else math.inf
-    question = StuckQuestion(variant.program, system, names, report.statistics, growing, work)
+    question = StuckQuestion(searched.program, system, names, report.statistics, growing, work)
     answers = _recall_or_search(check, report, question)
 
     results = []
@@ -79,12 +101,14 @@ def decide_stuck_states(
         results.append(failure or at_rest)
         if failure is None and (is_endless or _never_rests(at_rest)):
             retrying.append(name)
-        if failure is None or failure.verdict is Verdict.VIOLATED:
+        is_decided = failure is None or failure.verdict is Verdict.VIOLATED
+        if is_decided and not report.has_ended_early:
             report = _revise_vacuity(check, variant, report, at_rest)
     if retrying:
         text = f"{', '.join(retrying)}: never stuck; retries are assumed to succeed in the end"
         report = replace(report, notes=(*report.notes, Caveat(CaveatKind.ASSUMPTION, text)))
-    return report, results
+    never_stuck = {whole for part, whole in parts.items() if answers[part].failure is None}
+    return StuckReadings(report, results, never_stuck)
 
 
 def _recall_or_search(
@@ -110,9 +134,13 @@ def _recall_or_search(
 
 
 def _search(check: CheckContext, report: Report, question: StuckQuestion) -> dict[str, _Answer]:
+    further = {result.name: result for result in report.shared_proofs}
     answers = {}
     for name, answer in find_stuck_states(check, question, list_holding).items():
-        failure = _judge(check, find_named_result(report, name), answer)
+        if name in further:  # unless it is proved, it gets a search of its own
+            failure = None if answer.proof else Result(further[name].prop, Verdict.UNKNOWN)
+        else:
+            failure = _judge(check, find_named_result(report, name), answer)
         answers[name] = _Answer(failure, answer.is_endless)
     return answers
 
@@ -124,7 +152,7 @@ def _judge(check: CheckContext, at_rest: Result, answer: StuckAnswer) -> Result 
         (violation,) = build_results(evidence.conclude([found.number]), evidence)
         return violation
     if answer.doubt:
-        if answer.failing_loop:
+        if answer.failing_loop and cause_of(answer.doubt) is not Cause.FIRST_FOUND:
             check.runner.add_warning(_warn_of_loop(at_rest, answer))
         return Result(at_rest.prop, Verdict.UNKNOWN, note=answer.doubt)
     if answer.unsettled_loop:

@@ -40,7 +40,7 @@ class Announcer:
     A side check announces proofs only together with one that it has no range error. Otherwise an
     error that the main search finds later could void them.
 
-    Without a listener, it takes from a running search only the runs that exceed `CALLS`. Such a run
+    If nobody waits for verdicts, it takes from a running search only the runs that exceed `CALLS`. Such a run
     restarts the check (see `endless_calls`), and the search that has found it might never end.
     """
 
@@ -60,11 +60,17 @@ class Announcer:
         self._notice = notice
         self._is_valid = is_valid
         self._properties = target.system.properties  # without the probes
+        self._shown = {
+            number
+            for number, prop in enumerate(self._properties)
+            if prop.name not in known.shared_readings
+        }
         #: The properties whose runs are announced while the searches go on.
         self.followed = {
             number
             for number, prop in enumerate(self._properties)
-            if known.has_listener or limits_calls(prop)
+            if number in self._shown
+            and (known.has_listener or known.on_verdict or limits_calls(prop))
         }
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
@@ -100,12 +106,11 @@ class Announcer:
         """Validate runs, and announce their verdicts without traces.
 
         Building a trace can take long. Announced first, the verdict survives a limit that is reached
-        meanwhile. Probes, which are numbered after the user's properties, are skipped.
+        meanwhile. Probes and shared readings are skipped.
         """
         for number in sorted(runs.keys() - self.announced.entries.keys()):
-            is_probe = number >= len(self._properties)
             is_run_built = runs[number] is not NOT_TOLD
-            if is_probe or not is_run_built:
+            if number not in self._shown or not is_run_built:
                 continue
             # The replay may overrun the time limit. A run that fails it is simply not announced.
             with catch_stop(self._notice), overtime(), suppress(ReplayError):
@@ -132,6 +137,10 @@ class Announcer:
         """
         machine = self._target.machine
         self.announce_verdicts(self._pending)
+        if not self._known.has_listener:
+            self._pending = {
+                n: run for n, run in self._pending.items() if limits_calls(self._properties[n])
+            }
         with catch_stop(self._notice):  # a stop must not discard the results of the plan
             for number in sorted(self._pending):
                 run = self._pending.pop(number)

@@ -20,7 +20,7 @@ def _is_final(runner: Runner, cut_short: str) -> bool:
     """
     if runner.warnings:
         return False  # the cache would lose them
-    if cut_short or runner.stopped or runner.seconds_left() == 0:
+    if cut_short or runner.has_ended or runner.seconds_left() == 0:
         return False  # more time would improve the findings
     causes = {entry.statistics.cause for entry in runner.log if entry.statistics}
     return causes.isdisjoint({Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY})
@@ -49,6 +49,7 @@ class VariantCache:
         """
         self._work = found.work
         self._runner.cached_work += found.work
+        self._runner.countdown.add_work(found.work)
 
     def replay_previous(self) -> dict[int, Run]:
         """Return the counterexamples of the last check that still replay, even if the spec was edited."""

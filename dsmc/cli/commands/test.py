@@ -14,6 +14,7 @@ from dsmc.cli.help import SectionedCommand
 from dsmc.cli.options import (
     ENGINE,
     JSON,
+    KEEP_GOING,
     MAX_MEMORY,
     MAX_STATES,
     MAX_TIME,
@@ -60,6 +61,7 @@ def _report_option(flag: str, what: str) -> Callable[[Callable[..., Any]], Calla
 )
 @MODEL
 @STRICT
+@KEEP_GOING
 @parallel_options
 @click.option(
     "--update",
@@ -117,6 +119,7 @@ def test(
     reductions: Reductions,
     vacuity: str,
     strict: bool,
+    keep_going: bool,
 ) -> None:
     """Check models against their `expect` lines.
 
@@ -147,7 +150,7 @@ def test(
     options = Options(
         limits=limits, engine=engine, threads=threads, reductions=reductions,
         strict=vacuity == "error", minimise=not no_minimise, handler_coverage=False,
-        workers=workers, cluster=cluster, fail_on_caveats=strict,
+        workers=workers, cluster=cluster, fail_on_caveats=strict, keep_going=keep_going or update,
     )  # fmt: skip
     if not items:
         for one in skipped:

@@ -87,7 +87,7 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
     try:
         with catch_stop() as caught:
             job = Workspace(file, model, overrides).find_job(model)
-            options = Options(limits=Limits(seconds=seconds))
+            options = Options(limits=Limits(seconds=seconds), keep_going=True)
             report = check_design(job, options, cache=known_answers(), on_smaller=None)
             document = build_check_document(report)
             sections = [render_section(document, get_basis(report), _view_with_path)]

@@ -214,6 +214,7 @@ class Driver:
         if findings is None:
             return None, 0.0
         cost = measure_cost(began)
+        self._check.runner.countdown.add_work(cost.work)  # it knows of the graph's work already
         cost = Cost(cost.seconds, cost.work + findings.graph_work)
 
         was_open = self.open

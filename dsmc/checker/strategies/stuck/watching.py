@@ -21,7 +21,9 @@ def make_watcher(check: CheckContext, measure: Callable[[Progress], float]) -> W
     def watch(now: Progress) -> None:
         nonlocal reported
         work = measure(now)
-        runner.on_work(max(0.0, work - reported))
+        new_work = max(0.0, work - reported)
+        runner.on_work(new_work)
+        runner.countdown.add_work(new_work)
         reported = work
         if runner.watch is not None:
             runner.watch(replace(now, note="", find_run=None))

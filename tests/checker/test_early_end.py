@@ -1,0 +1,127 @@
+"""A check does little more after an unexpected violation, and a check that passes decides everything."""
+
+import json
+
+import pytest
+
+import dsmc
+from dsmc.checker import countdown
+from dsmc.checker.cache.store import Cache, Store
+from dsmc.checker.countdown import Countdown
+
+#: `low` is violated at once. The others need all 90,000 states.
+GRID = """var a: 0..299 = 0
+var b: 0..299 = 0
+action left when a < 299 { a += 1; assert a > 0 }
+action right when b < 299 { b += 1 }
+invariant low { a + b < 2 }
+invariant bounded { a + b < 599 }
+"""
+SMALL = GRID.replace("299", "9").replace("599", "19")
+NOT_CHECKED = "not checked after the violation: bounded, 1 assertion; `--keep-going` goes on"
+
+
+@pytest.fixture(autouse=True)
+def _little_work(monkeypatch):
+    monkeypatch.setattr(countdown, "LEAST_WORK", 0.02)
+
+
+@pytest.fixture
+def run(spec):
+    def check(text, cache=None, **options):
+        options = dsmc.Options(engine="python", threads=1, **options)
+        return dsmc.check(dsmc.load(spec(text))[0], options, cache=cache)
+
+    return check
+
+
+def list_words(report):
+    return {result.name: result.word for result in report.results}
+
+
+def test_the_countdown_allows_as_much_work_again():
+    clock = Countdown()
+    clock.add_work(3)
+    assert not clock.has_begun
+    clock.begin()
+    clock.add_work(2.5)
+    clock.begin()
+    assert not clock.is_over
+    clock.add_work(0.5)
+    assert clock.is_over
+
+
+def test_one_line_lists_what_is_not_checked(run_dsmc, spec):
+    done = run_dsmc("check", spec(GRID + "model main { expect all hold }"), "--engine", "python")
+    assert done.exit_code == 1
+    assert "  low  violated in 2 steps\n" in done.output
+    assert NOT_CHECKED in done.output
+    assert "unknown" not in done.output
+
+
+def test_json_has_every_property(run_dsmc, spec):
+    done = run_dsmc("check", spec(GRID), "--engine", "python", "--json")
+    (report,) = json.loads(done.stdout)
+    verdicts = {prop["name"]: prop["verdict"] for prop in report["properties"]}
+    assert (verdicts["low"], verdicts["bounded"]) == ("violated", "unknown")
+    assert any(NOT_CHECKED in caveat["message"] for caveat in report["caveats"])
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_keep_going_decides_the_rest(run_dsmc, spec, command):
+    done = run_dsmc(
+        command, spec(GRID + "model main { expect all hold }"), "--keep-going", "--json"
+    )
+    assert done.exit_code == 1
+    (report,) = json.loads(done.stdout)
+    assert {prop["verdict"] for prop in report["properties"]} == {"holds", "violated"}
+
+
+def test_a_small_spec_is_decided_but_not_reviewed(run):
+    text = SMALL + "invariant idle { a > 9 implies b == 0 }"
+    report = run(text)
+    assert list_words(report)["bounded"] == "holds"
+    assert "whether the other verdicts are vacuous or in doubt" in str(report)
+    assert [unmet.property for unmet in report.surprises] == ["low"]
+    assert [unmet.property for unmet in run(text, keep_going=True).surprises] == ["low", "idle"]
+
+
+def test_an_expected_violation_ends_nothing(run, tmp_path):
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    assert run(GRID, cache).result("bounded").is_unchecked
+    report = run(GRID + "model main { expect low violated }", cache)
+    assert not report.surprises
+    assert not report.has_ended_early
+    assert list_words(report)["bounded"] == "holds"
+
+
+def test_a_violation_against_its_own_line_ends_the_check(run):
+    report = run(GRID + "model main { expect low holds; expect bounded violated }")
+    assert report.result("bounded").is_unchecked
+    assert [unmet.property for unmet in report.surprises] == ["low"]
+
+
+def test_the_run_is_still_explained(run):
+    text = """message Pay
+role Customer { on start { send Pay to Till } }
+role Till { var cash: 0..2 = 0; on Pay { cash += 1 } }
+faults { duplicate Pay at most 1 }
+invariant paid_once { Till.cash <= 1 }
+"""
+    report = run(text + GRID.replace("invariant low { a + b < 2 }", ""))
+    assert report.result("bounded").is_unchecked
+    assert report.result("paid_once").trace.needs
+
+
+def test_a_checkpoint_of_a_failed_check_resumes(run_dsmc, spec, tmp_path):
+    arguments = ("check", spec(GRID), "--checkpoint", tmp_path / "saved", "--threads", "1")
+    assert run_dsmc(*arguments).exit_code == 1
+    done = run_dsmc(*arguments, "--resume", "--keep-going")
+    assert done.exit_code == 1
+    assert "  bounded        holds\n" in done.output
+
+
+def test_keep_going_excludes_first(run_dsmc, spec):
+    done = run_dsmc("check", spec(SMALL), "--first", "--keep-going")
+    assert done.exit_code == 2
+    assert "--keep-going cannot be combined with --first" in done.output

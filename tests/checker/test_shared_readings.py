@@ -1,0 +1,69 @@
+"""Stricter readings share the search of their guarantee, and only their proofs are taken from it."""
+
+import pytest
+
+import dsmc
+from tests.support.specs.transactions import UNDECIDED_VOTER
+
+RELIABLE = UNDECIDED_VOTER.replace("lose at most 1", "")
+#: The shard votes yes and never decides, but the coordinator keeps asking. So no run comes to rest.
+STUCK_VOTER = """history k: commit<Shard>
+message Ping
+role Coordinator { process { loop { send Ping to Shard; receive { Ping { } } } } }
+role Shard {
+  on start { k.vote(true) }
+  on Ping { send Ping to Coordinator }
+}
+guarantee atomicity(k)
+"""
+#: The second post overtakes the first, and both may arrive twice. The counter makes the spec endless.
+OVERTAKEN = """history b: broadcast<1..2>
+message Post(n: 1..2)
+var ticks: 0..1_000_000 = 0
+action tick when ticks < 1_000_000 { ticks += 1 }
+role Author { start { b.send(1); send Post(1) to Reader; b.send(2); send Post(2) to Reader } }
+role Reader { on Post(n) { b.deliver(n) } }
+guarantee fifo_order(b)
+"""
+
+
+@pytest.fixture
+def run(spec):
+    return lambda text, **options: dsmc.check(dsmc.load(spec(text))[0], dsmc.Options(**options))
+
+
+def list_words(results):
+    return [(result.name, result.word) for result in results]
+
+
+def has_second_system(report):
+    return any(entry.variant.startswith("stricter readings") for entry in report.attempts)
+
+
+def test_a_correct_design_needs_no_second_system(run):
+    report = run(RELIABLE)
+    assert list_words(report.results) == [("atomicity", "holds")]
+    assert list_words(report.readings) == [("no_blocking", "holds")]
+    assert not has_second_system(report)
+    assert has_second_system(run(RELIABLE, keep_going=True))
+
+
+@pytest.mark.parametrize("text", [UNDECIDED_VOTER, STUCK_VOTER], ids=["at rest", "stuck"])
+def test_a_violated_reading_gets_its_run(run, text):
+    report = run(text)
+    assert list_words(report.results[-2:]) == [("atomicity", "holds"), ("no_blocking", "violated")]
+    assert report.result("no_blocking").trace
+
+
+def test_the_readings_of_a_violated_guarantee_keep_no_search_going(run):
+    report = run(OVERTAKEN, engine="python")
+    assert list_words(report.results) == [("fifo_order", "violated")]
+    assert report.statistics.states < 200
+    assert "not checked" not in str(report)
+
+
+def test_a_limit_shows_no_reading(run):
+    text = OVERTAKEN.replace("message Post", "network fifo\nmessage Post")
+    report = run(text, limits=dsmc.Limits(states=50), hunt=False, engine="python")
+    assert "no_duplication" not in str(report)
+    assert report.result("fifo_order").word == "unknown"
