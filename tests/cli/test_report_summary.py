@@ -163,3 +163,25 @@ def test_fairness_is_suggested_where_it_helps(run, kind, action, helps):
 def test_a_hint_needs_a_goal_that_can_be_reached(run, prop, fair, has_hint):
     result = run(f"role W {{ var n: 0..3 in 0..1; {WORK} }}\n{prop}", fair=fair).result("p")
     assert (result.word, bool(result.hint)) == ("violated", has_hint)
+
+
+@pytest.mark.parametrize("kind", ["quiescent", "eventually"])
+@pytest.mark.parametrize(("goal", "has_hint"), [("> 0", True), ("< 0", False)])
+def test_fairness_needs_a_witness_also_with_wide_choices(run, kind, goal, has_hint):
+    text = f"""role Bank {{
+      var cents: 0..1_000_000 = 0
+      action mint(amount in 1..500_000) when cents == 0 {{ cents += amount }}
+    }}
+    {kind} p {{ Bank.cents {goal} or Bank.cents == 600_000 }}"""
+    result = run(text).result("p")
+    assert (result.word, "`mint`" in result.hint) == ("violated", has_hint)
+
+
+@pytest.mark.parametrize("kind", ["quiescent", "eventually", "never stuck"])
+def test_fairness_is_never_advised_for_the_library(run, kind):
+    text = f"""import "std/store.dsm"
+    use bucket: Store<1..1, bool> {{ const UNKNOWN_OUTCOMES = 1 }}
+    role Uploader {{ process {{ bucket.put(1, true) }} }}
+    {kind} p {{ 1 in bucket.values }}"""
+    result = run(text).result("p")
+    assert (result.word, result.hint) == ("violated", "")
