@@ -27,12 +27,13 @@ from dsmc.histories.model import (
 _LONGEST = 60
 #: The absent value and the separator of elements. Recorded histories use those of EDN.
 _NOTATION = ContextVar("notation", default=("nil", " "))
+_SPEC_NOTATION = ("none", ", ")
 
 
 @contextmanager
 def use_spec_notation() -> Iterator[None]:
-    """Write values as a spec does: `none`, `[1, 2]`."""
-    token = _NOTATION.set(("none", ", "))
+    """Write values as a spec does: `none`, `[1, 2]`. Their types bound them, so none is shortened."""
+    token = _NOTATION.set(_SPEC_NOTATION)
     try:
         yield
     finally:
@@ -45,7 +46,7 @@ def value(one: Any) -> str:
     A long set keeps both ends, which show the range of its elements.
     """
     text = _value(one)
-    if len(text) <= _LONGEST:
+    if len(text) <= _LONGEST or _NOTATION.get() == _SPEC_NOTATION:
         return text
     if isinstance(one, frozenset):
         start, _, _ = text[: _LONGEST // 2].rpartition(" ")

@@ -238,7 +238,7 @@ def test_a_begin_before_the_first_write_gets_advice(report_on, name, is_advised)
         ),
         (
             "role Shop { process web { s[self].end }; process job { s[(self, 1)].begin } }",
-            ["begins the saga of Shop (job)", "ends the saga of Shop (web)"],
+            ["begins saga 1 of Shop", "ends the saga of Shop"],
         ),
     ],
     ids=["one", "numbers", "nodes", "threads"],

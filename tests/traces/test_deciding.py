@@ -1,5 +1,7 @@
 """A picture has the writes, messages and names that a reader needs to see what went wrong."""
 
+import re
+
 import pytest
 
 from dsmc.base.frozen import replace
@@ -161,10 +163,8 @@ guarantee serializable(db)""")
     assert "Shop (web)    db: begin read_committed\n" in trace.render("text", "brief")
 
 
-@pytest.mark.parametrize(
-    ("number", "name"), [(1, "the saga of Shop (phone)"), (2, "saga 2 of Shop")]
-)
-def test_a_saga_is_named_after_its_thread_unless_it_has_another_number(explain, number, name):
+@pytest.mark.parametrize("number", [1, 2])
+def test_a_saga_keeps_its_number_even_if_its_thread_has_the_same(explain, number):
     trace = explain(f"""message Pay
 history s: saga<1..2>
 role Shop {{
@@ -173,13 +173,36 @@ role Shop {{
 }}
 role Bank {{ on Pay {{ s[(Shop.1, {number})].step(1) }} }}
 guarantee all_or_compensated(s)""")
-    assert name in trace.diagnosis.sentence
+    assert f"saga {number} of Shop" in trace.diagnosis.sentence
 
 
-def test_a_session_that_the_spec_numbers_keeps_its_number(explain):
-    text = TWO_PROCESSES.replace("proc add()", "proc add(n: 3..4)").replace("tx.", "tx[(self, n)].")
-    trace = explain(text.replace("add()", "add(3)", 1).replace("add()", "add(4)"))
-    assert "Store/3 and Store/4" in trace.diagnosis.sentence
+def test_a_saga_keeps_the_number_zero(explain):
+    trace = explain("""history s: saga<1..1>
+role Shop { on start { for id in 0..1 {
+  s[(self, id)].begin; s[(self, id)].step(1); s[(self, id)].end(id == 1, {1})
+} } }
+guarantee all_or_compensated(s)""")
+    assert "saga 0 of Shop" in trace.diagnosis.sentence
+
+
+@pytest.mark.parametrize(("first", "second"), [(3, 4), (2, 1)])
+def test_a_session_that_the_spec_numbers_keeps_its_number(explain, first, second):
+    text = TWO_PROCESSES.replace("proc add()", "proc add(n: 1..4)").replace("tx.", "tx[(self, n)].")
+    trace = explain(text.replace("add()", f"add({first})", 1).replace("add()", f"add({second})"))
+    assert f"Store/{first}" in trace.diagnosis.sentence
+    assert f"Store/{second}" in trace.diagnosis.sentence
+
+
+def test_long_values_that_differ_only_at_their_start_are_told_apart(explain):
+    trace = explain(
+        """enum Kind { order_status_changed_notification }
+type Body = (1..2, Kind, Kind, Kind)
+history b: broadcast<Body>
+fun body(n: 1..2): Body = (n, KIND, KIND, KIND)
+role Peer { on start { b.send(body(1)); b.send(body(2)); b.deliver(body(2)); b.deliver(body(1)) } }
+guarantee fifo_order(b)""".replace("KIND", "order_status_changed_notification")
+    )
+    assert re.search(r"delivered .2, .* before .1, ", trace.diagnosis.sentence)
 
 
 def test_operations_are_named_after_their_processes(explain):

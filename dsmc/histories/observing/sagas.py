@@ -70,7 +70,7 @@ class Saga(Frozen):
     def name(self) -> str:
         """The saga as sentences refer to it."""
         if isinstance(self.number, NamedThread):
-            return f"the saga of {self.number.qualify(self.orchestrator)}"
+            return f"{self.number.name} of {self.orchestrator}"
         if self.number:
             return f"saga {self.number} of {self.orchestrator}"
         return f"the saga of {_name_orchestrator(self)}"

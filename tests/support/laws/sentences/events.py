@@ -10,7 +10,6 @@ from dsmc.histories import words
 from dsmc.ir.system import SAVED, Purpose
 from dsmc.traces.record.threads import name_node
 from tests.support.laws.evidence import is_failing
-from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.grammar import Category, check_all
 from tests.support.laws.sentences.scene import REASON
 
@@ -89,9 +88,6 @@ class History:
 
     def find(self, client, method, *texts):
         """Return the events of a node, a (node, thread) or anyone, whose arguments begin with some texts."""
-        if isinstance(client, tuple) and client[0].endswith(")"):  # as in `the saga of Shop (web)`
-            node, _, thread = number_thread(self.run, client[0], "/{}").partition("/")
-            client = node, int(thread or 0)
         methods = (method, "cancel") if method == "compensate" else (method,)
         pools = self.declaration.map_workers() if self.declaration else {}
         return [
