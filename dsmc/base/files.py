@@ -9,8 +9,9 @@ import errno
 import io
 import os
 import stat
+import sys
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from itertools import count
 from pathlib import Path
 
@@ -43,6 +44,27 @@ def make_folder(folder: Path, *, for_file: Path | None = None) -> None:
             obstacle = next(filter(os.path.lexists, (folder, *folder.parents)), folder)
             reason = f"`{obstacle}` is not a folder, so this cannot be written"
         raise OSError(error.errno, reason, str(for_file or folder)) from error
+
+
+@contextmanager
+def lock_folder(folder: Path) -> Iterator[None]:
+    """Wait until no other process holds a folder, and hold it during the block. This leaves no file.
+
+    A folder that does not exist, or whose file system has no locks, is not held.
+    """
+    with ExitStack() as stack:
+        with suppress(OSError):
+            if sys.platform != "win32":
+                import fcntl
+
+                descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
+                stack.callback(os.close, descriptor)
+                fcntl.flock(descriptor, fcntl.LOCK_EX)
+            elif folder.is_dir():
+                import filelock
+
+                stack.enter_context(filelock.FileLock(folder / ".dsmc.lock"))
+        yield
 
 
 def write_file(

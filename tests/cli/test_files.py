@@ -2,6 +2,9 @@
 
 import json
 import os
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
@@ -9,6 +12,8 @@ from types import SimpleNamespace
 import pytest
 
 from dsmc.base.files import write_file
+from dsmc.checker.api import check, load
+from dsmc.cli import pictures
 from dsmc.frontend.project import has_models
 from dsmc.frontend.syntax import tables
 from dsmc.frontend.syntax.tree import make_tree
@@ -33,6 +38,27 @@ def assert_both_traces():
     assert sorted(path.name for path in Path("out").iterdir()) == ["m", "m-2"]
     assert "a_one" in Path("out/m/safe.txt").read_text(encoding="utf-8")
     assert "a_two" in Path("out/m-2/safe.txt").read_text(encoding="utf-8")
+
+
+def test_simultaneous_checks_keep_each_others_traces(monkeypatch):
+    reports = []
+    for name in ("one", "two"):
+        Path(f"{name}.dsm").write_text(COUNTER.format("same", f"a_{name}"))
+        reports.append(check(*load(f"{name}.dsm")))
+
+    # Each writer waits after it has chosen its folder, so that the other can choose the same.
+    write_trace = pictures._write_trace
+    both_have_chosen = threading.Barrier(2, timeout=0.3)
+
+    def wait_and_write(*arguments):
+        with suppress(threading.BrokenBarrierError):
+            both_have_chosen.wait()
+        return write_trace(*arguments)
+
+    monkeypatch.setattr(pictures, "_write_trace", wait_and_write)
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(partial(pictures.write_traces, folder=Path("out")), reports))
+    assert sorted(path.name for path in Path("out").iterdir()) == ["same", "same-2"]
 
 
 @pytest.mark.parametrize("command", ["check", "check --json"])
