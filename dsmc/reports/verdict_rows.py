@@ -15,11 +15,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
 from dsmc.checker.options import Report
-from dsmc.checker.results import Result
+from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.typecheck.models import ExpectProperty
+from dsmc.ir.system import Assertion
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
 from dsmc.reports.guarantees import (
@@ -27,6 +28,7 @@ from dsmc.reports.guarantees import (
     describe_part,
     find_failed_part,
     map_parts,
+    rename_parts,
 )
 from dsmc.reports.kinds import list_kind_rows
 from dsmc.traces.formats import Detail
@@ -138,6 +140,28 @@ class VerdictRows:
             groups.setdefault(build_cell(result).text, []).append(result)
         for group in groups.values():
             yield f"{many(len(group), 'assertion')} in components", build_cell(group[0])
+
+
+def summarise_verdicts(report: Report) -> str:
+    """Return on one line what a model has checked, so that a summary shows if a property was weakened.
+
+    Assertions that hold are only counted, and a guarantee stands for its parts that hold.
+    """
+    parts = map_parts(report.system)
+    names_by_verdict: dict[str, list[str]] = {}
+    assertions = 0
+    for result in filter(is_listed, report.results):
+        holds = result.verdict is Verdict.HOLDS
+        if holds and isinstance(result.prop, Assertion):
+            assertions += 1
+        elif not (holds and result.name in parts):
+            verdict = f"{result.word} vacuously" if result.vacuous is Vacuous.YES else result.word
+            names_by_verdict.setdefault(verdict, []).append(rename_parts(result.name, parts))
+    if assertions:
+        names_by_verdict.setdefault(Verdict.HOLDS.value, []).append(many(assertions, "assertion"))
+
+    groups = [f"{verdict}: {', '.join(names)}" for verdict, names in names_by_verdict.items()]
+    return "; ".join(groups) or "no properties"
 
 
 def _put_parts_below(results: Sequence[Result], parts: Mapping[str, str]) -> list[Result]:

@@ -168,7 +168,7 @@ def _measure_terminal() -> int:
 
 
 def _render_rows(cases: Sequence[Case], width: int) -> Iterator[str]:
-    """Yield a row for each model, and below it the instance. A long name does not widen the others."""
+    """Yield a row for each model, and below it what was checked. A long name does not widen the others."""
     names = [case.title or case.name for case in cases]
     name_width = max((len(name) for name in names if len(name) <= width // 2), default=0)
     status_width = max((len(case.status.value) for case in cases), default=0)
@@ -179,6 +179,8 @@ def _render_rows(cases: Sequence[Case], width: int) -> Iterator[str]:
             yield click.style(f"  still unknown: {', '.join(case.unknown)}", fg="yellow")
         if case.instance:
             yield f"  {case.instance}"
+        if case.passed:
+            yield f"  {case.verdicts}"
 
 
 def _describe_search(case: Case) -> str:
