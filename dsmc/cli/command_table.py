@@ -11,9 +11,9 @@ import click
 #: The commands under each heading of `dsmc --help`. Each has a module of its name in `commands/`.
 GROUPS = {
     "Write and check a spec": "new examples check test explore fmt explain manual".split(),
-    "Analyse a design": "simulate prove tolerate cap classify solve mutate selfcheck".split(),
+    "Analyse a design": "simulate prove tolerate cap classify solve mutate graph".split(),
     "Check a real system": "log history drive".split(),
-    "Tools": "graph lower lsp cache".split(),
+    "For editors and maintainers": "lsp cache lower selfcheck".split(),
 }
 #: The name of the function that defines each command.
 FUNCTIONS = {name: name for name in chain(*GROUPS.values())} | {"lsp": "serve_lsp"}
