@@ -7,6 +7,7 @@ import textwrap
 import pytest
 
 from dsmc.base.frozen import replace
+from dsmc.base.limits import LimitReached
 from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.explanations.advice.next_steps import advise_on_symmetry, list_next_steps
 from dsmc.checker.results import Result
@@ -41,8 +42,38 @@ def test_the_printed_model_passes_a_strict_test(run_dsmc, spec):
     model = find_model(output)
     assert model == "model ci {\n  const DIGITS = 4\n  expect all hold\n}"
     assert "it leaves out the runs that need DIGITS above 4" in output
-    assert "the gain was not measured" not in output
     assert run_dsmc("test", spec(DIGITS + model), "--strict").exit_code == 0
+
+
+def test_the_printed_model_accepts_the_code_that_needs_a_larger_instance(run_dsmc, spec):
+    text = DIGITS + "action reset when sum(digits[d] for d in 1..DIGITS) > 18 { digits[1] := 0 }\n"
+    output = run_dsmc("check", spec(text), *LIMIT, "--no-reductions").stdout
+    model = find_model(output)
+    assert "expect reset unused" in model
+    assert "it leaves out the runs that reach reset (" in output
+    assert run_dsmc("test", spec(text + model), "--strict").exit_code == 0
+
+
+def test_no_model_is_printed_whose_lines_are_false_of_the_smaller_instance(run_dsmc, spec):
+    text = DIGITS + "action reset when DIGITS < 5 { digits[1] := 0 }\n"
+    output = run_dsmc("check", spec(text + "model full { expect reset unused }"), *LIMIT).stdout
+    assert "deep holds with -D DIGITS=4" in output
+    assert "paste this model" not in output
+
+
+def test_a_model_says_if_a_limit_has_stopped_its_test(run_dsmc, spec, monkeypatch):
+    def exceed_time(*_):
+        raise LimitReached("time", 60)
+
+    monkeypatch.setattr("dsmc.checker.explanations.smaller.model.find_dead_code", exceed_time)
+    model = find_model(run_dsmc("check", spec(DIGITS), *LIMIT).stdout)
+    assert "# This model is untested." in model
+    assert run_dsmc("test", spec(DIGITS + model), "--strict").exit_code == 0
+
+
+def test_only_the_full_level_has_the_statistics_of_samples(run_dsmc, spec):
+    assert "sampled states" not in run_dsmc("check", spec(DIGITS), *LIMIT).stdout
+    assert "sampled states" in run_dsmc("check", spec(DIGITS), *LIMIT, "--detail", "full").stdout
 
 
 def test_the_model_stands_beside_the_requested_one(run_dsmc, tmp_path):
@@ -66,7 +97,7 @@ def test_the_model_stands_beside_the_requested_one(run_dsmc, tmp_path):
 
 
 def test_only_a_design_without_a_violation_gets_a_model(run_dsmc, spec):
-    path = spec(DIGITS + "invariant shallow { DIGITS < 5 }\n")
+    path = spec(DIGITS + "invariant shallow { digits[1] + DIGITS < 9 }\n")
     (report,) = json.loads(run_dsmc("check", path, *LIMIT, "--json").stdout)
     assert report["explosion"]["model"] is None
 

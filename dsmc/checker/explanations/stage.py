@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import TYPE_CHECKING
 
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
@@ -15,6 +16,9 @@ from dsmc.checker.run.runner import Runner
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, cause_of
 
+if TYPE_CHECKING:
+    from dsmc.checker.explanations.smaller.model import ModelCheck
+
 #: Advice takes a fixed number of steps, and usually under a second. This ends it if a single step is slow.
 _MOST_SECONDS = 8.0
 _URGENT_STOPS = (Cause.MEMORY_LIMIT, Cause.OUT_OF_MEMORY, Cause.INTERRUPTED)
@@ -25,7 +29,9 @@ _LOST_NODE = (
 )
 
 
-def explain(check: CheckContext, report: Report, clock: PhaseClock) -> Report:
+def explain(
+    check: CheckContext, report: Report, clock: PhaseClock, check_model: ModelCheck
+) -> Report:
     """Add advice on unknown results, and the details that the options ask for."""
     options = check.options
     watch = check.runner.watch
@@ -34,7 +40,7 @@ def explain(check: CheckContext, report: Report, clock: PhaseClock) -> Report:
 
         report = show_largest_search(report, check.runner.log)
     with contain_defect("the search for advice"):
-        report = _add_advice(report, options)
+        report = _add_advice(report, options, check_model)
     if options.counterexamples > 1 and options.explores_states:
         from dsmc.checker.explanations.kinds.collect import add_counterexamples
 
@@ -57,7 +63,7 @@ def add_proved_facts(report: Report, runner: Runner) -> Report:
     return report  # reached only if `contain_defect` has swallowed an error
 
 
-def _add_advice(report: Report, options: Options) -> Report:
+def _add_advice(report: Report, options: Options, check_model: ModelCheck) -> Report:
     """Explain why a result is unknown, or why the search was stopped."""
     if report.is_compiled and any(one.verdict is Verdict.UNKNOWN for one in report.results):
         from dsmc.checker.explanations.advice.refusals import explain_refusals, explain_ticks
@@ -70,9 +76,12 @@ def _add_advice(report: Report, options: Options) -> Report:
         return replace(report, notes=(*report.notes, _LOST_NODE))
     if report.is_limited:
         from dsmc.checker.explanations.explosion import explain_explosion
+        from dsmc.checker.explanations.smaller.model import write_smaller_model
 
-        with catch_stop() as caught, _make_time_for_advice(report, options):
-            report = replace(report, explosion=explain_explosion(report, options))
+        with catch_stop() as caught:
+            model = write_smaller_model(report, options, check_model)
+            with _make_time_for_advice(report, options):
+                report = replace(report, explosion=explain_explosion(report, options, model))
         report = _note_stopped_advice(report, caught.reason)
     return report
 

@@ -2,39 +2,127 @@
 
 A check that ends as unknown can miss a real bug. A smaller instance is searched completely, so it catches
 every bug that it is large enough for. The user must know which runs it leaves out.
+
+The model must pass `dsmc test --strict`, which asks for more than verdicts. For example, a timeout that needs
+six peers is dead code among three. So the model is checked as it would be pasted, before it is offered.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator, Sequence
 
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.limits import require_time, use_allowance
+from dsmc.base.phases import phase
 from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.inputs.other_models import list_own_files
 from dsmc.checker.options import Options, Report, SmallerInstance, SmallerModel
-from dsmc.engine.outcome import Verdict
-from dsmc.frontend.project import Job
+from dsmc.checker.review.dead_code import (
+    CheckedModel,
+    DeadCode,
+    find_dead_code,
+    locate_running_code,
+)
+from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.stop import RESUMABLE, catch_stop, cause_of, raise_stop
+from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
 from dsmc.ir import system as y
 
 _SLOW_TIMEOUTS = ".SLOW_TIMEOUTS"
+_UNTESTED = "# This model is untested. `dsmc test --strict` shows any line that it lacks."
+
+#: Checks a model as the commands do, without smaller instances. Raises `Mistakes`.
+ModelCheck = Callable[[Job, Options], Report]
 
 
-def write_smaller_model(report: Report, options: Options) -> SmallerModel | None:
+def write_smaller_model(report: Report, options: Options, check: ModelCheck) -> SmallerModel | None:
     """Return the model of the largest smaller instance in which all that is unknown holds.
 
     There is none if any instance has a counterexample, because the design then needs a fix first.
+    Raises `KeyboardInterrupt`.
     """
     has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
     if has_violation or report.list_smaller_violations():
         return None
-    instance = next(filter(_is_proved, report.smaller), None)
-    if instance is None:
+    for instance in filter(_is_proved, report.smaller):
+        if model := _write_passing_model(report, instance, options, check):
+            return model
+    return None
+
+
+def _write_passing_model(
+    report: Report, instance: SmallerInstance, options: Options, check: ModelCheck
+) -> SmallerModel | None:
+    """Return the model of an instance with the lines that accept its dead code, or None if it would fail."""
+    heading = _write_heading(report.job)
+    body = [*_write_settings(instance.job), *_write_expectations(report, instance, options)]
+    omissions = list(_list_omissions(report.job, instance.job))
+
+    dead_code: list[DeadCode] | None = []
+    with catch_stop() as caught, use_allowance():
+        if not report.interrupted:
+            dead_code = _test_model(report.job, _write_lines(heading, body), options, check)
+    if caught.is_interrupt:
+        raise KeyboardInterrupt
+    if dead_code is None:
         return None
 
-    body = [*_write_settings(instance.job), *_write_expectations(report, instance, options)]
-    lines = (f"{_write_heading(report.job)} {{", *(f"  {line}" for line in body), "}")
-    return SmallerModel(lines, tuple(_list_omissions(report.job, instance.job)))
+    if caught.reason or report.interrupted:
+        body.append(_UNTESTED)
+    for dead in dead_code:
+        body.append(f"expect {dead.point.name} unused")
+        omissions.append(f"that reach {dead.point.cite()}")
+    return SmallerModel(_write_lines(heading, body), tuple(omissions))
+
+
+def _write_lines(heading: str, body: Sequence[str]) -> tuple[str, ...]:
+    return (f"{heading} {{", *(f"  {line}" for line in body), "}")
+
+
+@phase("testing the model for CI")
+def _test_model(
+    requested: Job, lines: Sequence[str], options: Options, check: ModelCheck
+) -> list[DeadCode] | None:
+    """Check a model as if it stood at the end of the requested file, and return its dead code.
+
+    Return None if it fails for another reason. A limit that leaves this open is raised.
+    """
+    source = requested.span.source if requested.name else requested.files[-1].source
+    text = "\n".join([source.text, *lines])
+    _, jobs, errors = load_draft(requested.path, {requested.path: text})
+    if errors:
+        return None
+
+    limits = Limits(options.limits.states, memory=options.limits.memory)
+    strict = Options(
+        limits=limits, threads=options.threads, fail_on_caveats=True, handler_coverage=False
+    )
+    try:
+        report = check(jobs[-1], strict)
+    except Mistakes:
+        return None
+    if report.interrupted:
+        raise KeyboardInterrupt
+    if report.surprises:
+        if all(unmet.unknown for unmet in report.surprises):
+            require_time()
+            _raise_limit([report.statistics.stopped, *(result.note for result in report.results)])
+        return None
+
+    model = CheckedModel(report.job, strict, report.statistics, locate_running_code(report))
+    dead_code = find_dead_code([model], list_own_files(report.job))
+    _raise_limit([dead.doubt for dead in dead_code])
+    return dead_code
+
+
+def _raise_limit(reasons: Sequence[str]) -> None:
+    """Raise the first of some reasons that is a limit or Ctrl-C, if one is."""
+    for reason in reasons:
+        if cause_of(reason) in RESUMABLE:
+            raise_stop(reason)
 
 
 def _is_proved(instance: SmallerInstance) -> bool:
