@@ -64,8 +64,6 @@ def describe_instances(report: Report) -> list[str]:
     """Return the section with the verdicts of the smaller instances and the growth factors."""
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
     lines += map(_describe_growth, report.growth)
-    if report.unmeasured:
-        lines.append(f"not measured: {', '.join(report.unmeasured)}")
     return [_HEAD, *(f"  {line}" for line in lines)]
 
 

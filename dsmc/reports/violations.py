@@ -10,7 +10,6 @@ Example:
        (the steps)
 
     needs no fault
-    help: for a design without this anomaly, see `dsmc examples fifo_broadcast_guarantees`
 
 """
 
@@ -26,7 +25,6 @@ from dsmc.frontend.project import Job
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.cause_places import locate_cause
-from dsmc.reports.example_designs import find_example
 from dsmc.reports.guarantees import map_parts, name_guarantee
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
@@ -61,13 +59,10 @@ def describe_violation(job: Job, system: System, result: Result) -> Violation:
     with contain_defect("locating a cause"):
         cause = locate_cause(job, result)
 
-    helps = [result.hint] if result.hint else []
-    if example := find_example(result.prop, trace):
-        helps.append(f"for a design without this anomaly, see `dsmc examples {example}`")
     subject = name_guarantee(job, system, result.name)
     if subject != trace.name:
         trace = _rename(trace, system, map_parts(system).get(result.name, result.name), subject)
-    advice = tuple(f"help: {text}" for text in helps)
+    advice = (f"help: {result.hint}",) if result.hint else ()
     return Violation(result, trace, cause, advice)
 
 
@@ -123,12 +118,18 @@ def render_violation(
 
     causes = list_cause_lines(trace, detail)
     earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None
-    if earlier and causes and causes == list_cause_lines(earlier, detail):
-        # It is the same bug, seen by another property.
-        excerpt = []
-        causes = []
-
     opening = _list_headlines(violation, has_heading=has_heading)
+    if earlier:
+        anomaly = earlier.diagnosis.sentence if earlier.diagnosis else ""
+        is_same_anomaly = anomaly in opening
+        has_same_causes = causes == list_cause_lines(earlier, detail)
+        if is_same_anomaly:
+            opening.remove(anomaly)
+        if has_same_causes and (causes or is_same_anomaly):
+            # It is the same bug, seen by another property or in another instance.
+            excerpt = []
+            causes = []
+
     run = [
         *text.render_run(trace, detail, earlier),
         *text.shorten(_list_final_facts(trace, detail), detail),

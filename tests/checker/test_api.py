@@ -162,10 +162,11 @@ def test_unknown_gives_advice_even_without_time_to_sample(spec, monkeypatch):
     monkeypatch.setattr("dsmc.checker.explanations.explosion._Sampler", exceed_time)
     (job,) = load(spec(COUNTERS + "eventually done { A.1.n == 9 }\n"))
     options = Options(engine="c", limits=Limits(10_000), reductions=NO_REDUCTIONS)
-    text = report_text(check(job, options))
+    report = check(job, options)
+    text = report_text(report)
     assert "low: no violation within" in text
     assert "-p done" in text
-    assert "sampled" not in text
+    assert not report.explosion.values
 
 
 def test_a_limit_in_the_cycle_search_is_not_taken_for_a_spurious_lasso(spec, monkeypatch):

@@ -8,6 +8,7 @@ from dsmc.checker.api import Options, check, load
 from dsmc.checker.coverage.vacuity import probed
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
+from dsmc.traces.formats import Detail
 
 COUNTER = "var x: 0..2 = 0\nfair action grow when x < 1 { x += 1 }\n"
 DELIVERS_TWICE = """history b: broadcast<0..1>
@@ -20,7 +21,8 @@ model m { expect exactly_once violated; expect all hold; %s }
 @pytest.mark.parametrize(("goal", "is_skipped"), [("x == 0", True), ("x == 2", False)])
 def test_an_early_stop_mentions_range_errors(spec, goal, is_skipped):
     report = check(*load(spec(f"{COUNTER}reachable goal {{ {goal} }}")), Options())
-    assert ("did not look for later range errors" in report_text(report)) == is_skipped
+    text = report_text(report, detail=Detail.FULL)
+    assert ("did not look for later range errors" in text) == is_skipped
     assert as_data(report)["skips_range_errors"] == is_skipped
 
 

@@ -263,7 +263,7 @@ def test_unmeasured_constants_are_advised_before_faults(spec):
     smaller = (SmallerInstance("-D N=1", report.job, (), report.statistics),)
     report = replace(report, smaller=smaller, growth=(crash,), unmeasured=("N", "OPS"))
     assert explain_explosion(report).advice[:2] == (
-        "lower N or OPS: the gain was not measured",
+        "lower N or OPS",
         "lower `crash A`: from 0 to 1 it multiplies the states by 2.7",
     )
 
@@ -289,7 +289,7 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
     monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     report = check(*load(spec(QUEUES)), LIMITED)
     assert not report.smaller
-    assert report.explosion.advice[1] == ("lower jobs.TIMEOUTS: the gain was not measured")
+    assert report.explosion.advice[1] == "lower jobs.TIMEOUTS"
 
 
 def test_simulation_is_advised_for_the_same_instance_and_not_for_liveness(run_dsmc, run, spec):
@@ -481,9 +481,9 @@ quiescent ends {{ side >= 0 }}
 def test_the_list_of_attempts_is_not_advised_where_it_is_shown(run, spec, monkeypatch):
     monkeypatch.setattr("dsmc.reports.commands.check._NOTICEABLE", 0)
     path = spec(DIGITS + DEEP)
-    assert "--explain-reductions lists them" in run(path, *FLAGS).output
-    explained = run(path, *FLAGS, "--explain-reductions").output
-    assert " attempts\n" in explained
+    assert " attempts" not in run(path, *FLAGS).output
+    assert "--explain-reductions lists them" in run(path, *FLAGS, "--detail", "full").output
+    explained = run(path, *FLAGS, "--detail", "full", "--explain-reductions").output
     assert "lists them" not in explained
 
 

@@ -8,13 +8,10 @@ import pytest
 
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
-from dsmc.cli.shipped_examples import list_names
 from dsmc.cli.suite.caveats import list_caveat_findings
 from dsmc.reports.cases import Case, Status, list_remarks
-from dsmc.reports.example_designs import EXAMPLES
 from dsmc.reports.guarantees import rename_parts
 from dsmc.reports.sarif import render_sarif
-from tests.support import golden
 from tests.support.pages import read_page
 from tests.support.specs.transactions import UNDECIDED_VOTER
 
@@ -102,7 +99,7 @@ def list_page_rows():
     return [(name["text"], verdict["text"], verdict["status"]) for name, verdict in section["rows"]]
 
 
-def test_a_failure_has_a_headline_a_line_a_run_a_cause_and_a_fix(run):
+def test_a_failure_has_a_headline_a_line_a_run_and_a_cause(run):
     opening, steps, *_, ending, summary = run(STREAM, "test").split("\n\n")
     heading, headline, place, line, carets = opening.splitlines()
     assert heading == "FAILED stream: ci: fifo_order violated in 2 steps"
@@ -111,10 +108,9 @@ def test_a_failure_has_a_headline_a_line_a_run_a_cause_and_a_fix(run):
     assert line[carets.index("^") : len(carets)] == "EAGER"
     assert "on Data(n: 2) from Sender" in steps
 
-    cause, needs, fix = ending.splitlines()
+    cause, needs = ending.splitlines()
     assert re.fullmatch(r"cause: step 2 runs .*, because EAGER is true", cause)
     assert needs == "needs no fault"
-    assert re.fullmatch(r"help: for a design without this anomaly, see `dsmc examples \w+`", fix)
     assert headline not in ending
     assert summary.count(headline) == 1
 
@@ -185,8 +181,7 @@ def test_a_violated_reading_ends_with_the_line_that_accepts_it(run):
     text = f"{UNDECIDED_VOTER}model ci {{ expect all hold }}"
     output = run(text, "test --html page.html")
     *_, ending, summary = output.split("\n\n")
-    *_, fix, acceptance = ending.splitlines()
-    assert fix.startswith("help: for a design without this anomaly")
+    *_, acceptance = ending.splitlines()
     assert "`expect atomicity excuses no_blocking`" in acceptance
     assert "no_blocking: " in summary
     assert "holds" not in output
@@ -202,8 +197,12 @@ def test_a_violated_reading_ends_with_the_line_that_accepts_it(run):
     assert report["surprises"][0]["counterexamples"][0]["name"] == "no_blocking"
 
 
-def test_a_green_model_states_its_instance_and_its_search(run):
-    row, instance, total = run(COUNTER, "test").splitlines()
+def test_a_green_model_states_its_instance_its_properties_and_its_search(run):
+    row, instance, verdicts, total = run(COUNTER, "test --markdown s.md").splitlines()
+    assert verdicts == "  holds: low, lower"
+    summary = Path("s.md").read_text()
+    assert "| as expected | holds: low, lower |" in summary
+    assert "| for 1 Counter; faults: none |" in summary
     assert re.fullmatch(r"counter: ci  as expected  4 states, exhaustive, [\d.]+ s", row)
     assert instance == "  for 1 Counter; faults: none"
     assert total == "1 model, 0 not as expected"
@@ -234,30 +233,3 @@ def test_a_line_to_paste_keeps_the_name_of_a_part():
     text = "p_at_rest, q: add `expect p_at_rest vacuous` for p_at_rest."
     renamed = rename_parts(text, {"p_at_rest": "p"})
     assert renamed == "p (at rest), q: add `expect p_at_rest vacuous` for p (at rest)."
-
-
-#: The headings that are more exact than the released names of their anomalies.
-RELEASED_NAMES = {
-    "undelivered message": "lost message",
-    "missed element": "lost element",
-    "incomplete saga": "missing compensation",
-}
-
-
-def test_each_anomaly_has_one_example_whose_bug_shows_it():
-    shown_by = {}
-    for trace in golden.list_files("*/*/*.txt"):
-        if anomaly := re.match(r"([A-Z][\w -]*): ", trace.read_text(encoding="utf-8")):
-            heading = anomaly[1].lower()
-            shown_by.setdefault(RELEASED_NAMES.get(heading, heading), set()).add(
-                trace.parents[1].name
-            )
-    anomalies = [anomaly.lower() for names in EXAMPLES for anomaly in names]
-    assert len(anomalies) == len(set(anomalies))
-    assert shown_by.keys() <= set(anomalies)
-    assert len(shown_by) > 20
-
-    for names, example in EXAMPLES.items():
-        assert example in list_names()
-        examples = set().union(*(shown_by.get(anomaly.lower(), ()) for anomaly in names))
-        assert example in examples or not examples, names

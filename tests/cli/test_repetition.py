@@ -159,6 +159,19 @@ def test_the_run_of_a_consequence_is_omitted(run, text, flags, is_shown):
     assert ("in a quiescent state" in output) == is_shown
 
 
+def test_a_run_at_rest_is_omitted_if_it_violates_the_guarantee_on_the_way(run, monkeypatch):
+    # In a large system, the search for the clauses often ends without a verdict.
+    monkeypatch.setattr("dsmc.checker.review.clauses.search._may_search", lambda *_: False)
+    text = """history s: saga<1..2>
+    role Shop { process { s[self].begin; s[self].end; s[self].step(1) } }
+    guarantee all_or_compensated(s)"""
+    output = run(text, "check").stdout
+    assert "all_or_compensated_at_rest  violated" in output
+    assert "only because" not in output
+    assert output.count("  start\n") == 1
+    assert "in a quiescent state" not in output
+
+
 def test_a_consequence_gets_no_diagram(run):
     run(REPEATED_STEP + MODEL, "test --markdown s.md")
     assert Path("s.md").read_text().count("```mermaid") == 1

@@ -347,7 +347,7 @@ def test_a_limit_does_not_let_a_bug_model_keep_code_alive(run):
     """)
     result = run("test spec.dsm --strict --max-states 50 --no-reductions")
     assert result.exit_code == 3, result.output
-    assert "expected: repair (spec.dsm:7) runs; found: that is unknown" in result.output
+    assert "expected: all code runs; found: that is unknown" in result.output
     assert list_advice(result.output) == []
     assert "help: to decide this, raise the limit" in result.output
 
@@ -363,7 +363,8 @@ def test_code_beyond_the_random_walks_is_found_by_a_search(run):
     assert run("test spec.dsm --strict").exit_code == 0
     limited = run("test spec.dsm --strict --max-states 50")
     assert limited.exit_code == 3
-    assert "expected: reset (spec.dsm:4) runs; found: that is unknown" in limited.output
+    assert "expected: all code runs; found: that is unknown" in limited.output
+    assert "reset" not in limited.output
     assert list_advice(limited.output) == []
     assert list_advice(run("test spec.dsm --strict --max-states 50").output) == []  # from the cache
 

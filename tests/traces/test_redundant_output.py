@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from dsmc.checker.explanations.smaller.instances import label_traces
 from dsmc.reports.commands.check import report_text
 from dsmc.traces.story.build import build_story
 from tests.support.geometry import find_collisions
@@ -88,6 +89,18 @@ invariant other { n != 2 }
     first, second = report.results[:2]
     assert "n: 0 → 1" in second.trace.render()
     assert "n: 0 → 1" not in report_text(report, printed={"first": first.trace})
+
+
+def test_the_run_of_a_smaller_instance_is_not_printed_again(checked):
+    text = """history b: broadcast<1..1>
+role Idle[{}] {{ }}
+role Peer {{ on start {{ b.send(1); b.deliver(1); b.deliver(1) }} }}
+guarantee exactly_once(b)"""
+    smaller = label_traces(checked(text.format(2)).result("exactly_once"), "-D N=2").trace
+    report = report_text(checked(text.format(3)), printed={smaller.headline: smaller})
+    assert "the steps are the same as in the smaller instance above" in report
+    assert "Duplicate delivery" not in report
+    assert "on start" not in report
 
 
 def test_a_shared_run_keeps_the_missing_write_of_each_property(checked):

@@ -50,13 +50,15 @@ class Passed(Frozen):
     why: str = ""
 
     def list_caveats(self) -> list[Caveat]:
-        """Return a caveat for each point, all of which are handlers."""
-        kind = CaveatKind.DEAD_CODE if self.certain else CaveatKind.INCOMPLETE_REVIEW
-        what = "never ran" if self.certain else f"never ran in a partial search ({self.why})"
-        return [
-            Caveat(kind, f"handler {what}: {point.cite()}; {_NEXT_STEP}", span=point.span)
-            for point in self.never
-        ]
+        """Return a caveat for each point, all of which are handlers. A partial search accuses none."""
+        if not self.certain:
+            text = f"not checked for handlers that never run ({self.why})"
+            return [Caveat(CaveatKind.INCOMPLETE_REVIEW, text)]
+        caveats = []
+        for point in self.never:
+            text = f"handler never ran: {point.cite()}; {_NEXT_STEP}"
+            caveats.append(Caveat(CaveatKind.DEAD_CODE, text, span=point.span))
+        return caveats
 
 
 def coverage(program: Program, limits: Limits, watch: Watcher | None = None) -> Coverage:

@@ -89,12 +89,15 @@ def cite_repeated_anomaly(trace: TraceData, printed: Iterable[TraceData]) -> str
     if trace.diagnosis is None:
         return ""
     for earlier in printed:
-        if words.title(earlier) == words.title(trace) and _is_same_run(trace, earlier):
+        anomaly = earlier.diagnosis.sentence if earlier.diagnosis else None
+        if anomaly == trace.diagnosis.sentence and _is_same_run(trace, earlier):
             return f"{trace.headline}\n{_refer_to(earlier)}\n"
     return ""
 
 
 def _refer_to(earlier: TraceData) -> str:
+    if earlier.is_in_smaller_instance:
+        return "  the steps are the same as in the smaller instance above"
     return f"  the run is the same as for {earlier.subject or earlier.property_name} above"
 
 
@@ -110,9 +113,16 @@ def _is_same_run(trace: TraceData, other: TraceData) -> bool:
     """Compare what happens, and not how each property explains it. An initial state is no run."""
     if not trace.length or (trace.length, trace.loop) != (other.length, other.loop):
         return False
+    if other.is_in_smaller_instance:  # its nodes have other lanes, and its values other types
+        return _list_titles(trace) == _list_titles(other)
     if _get_setting(trace) != _get_setting(other):
         return False
     return list(map(_get_facts, trace.steps)) == list(map(_get_facts, other.steps))
+
+
+def _list_titles(trace: TraceData) -> list[tuple[str, str]]:
+    """Return the node and the title of each step."""
+    return [(words.who(trace, step.lane), step.title) for step in trace.steps]
 
 
 def _fold_rounds(trace: TraceData, one: Repetition) -> Step:

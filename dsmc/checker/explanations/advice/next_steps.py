@@ -233,7 +233,7 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
     ]
     if unmeasured := [name for name in constants if name not in omitted]:
         first_fault = next((n for n, value in enumerate(growth) if value.fault), len(growth))
-        lines.insert(first_fault, f"lower {' or '.join(unmeasured)}: the gain was not measured")
+        lines.insert(first_fault, f"lower {' or '.join(unmeasured)}")
     return lines
 
 
