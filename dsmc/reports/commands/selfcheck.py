@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import textwrap
 from collections.abc import Sequence
 from typing import Any
 
@@ -9,9 +10,12 @@ import click
 
 from dsmc.analyses.selfcheck import Comparison, Found
 from dsmc.checker.results import Result
+from dsmc.ir.shortcuts import SHORTCUTS
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Document, Table, title
 from dsmc.reports.json import of_job
+
+_WIDTH = 110
 
 
 def build_document(found: Comparison) -> Document:
@@ -20,7 +24,7 @@ def build_document(found: Comparison) -> Document:
     table = Table(
         ("", *names, "states", "seconds", ""), [_build_row(trial, names) for trial in found.found]
     )
-    return Document(title(found), table, details=f"{_summarise(found)}\n")
+    return Document(title(found), table, details=f"{_name_untested()}\n{_summarise(found)}\n")
 
 
 def find_reference_basis(found: Comparison) -> Basis:
@@ -61,6 +65,14 @@ def _describe_comparison(trial: Found) -> str:
     if trial.is_idle and not remarks:
         return "no reduction applies"
     return "; ".join(remarks)
+
+
+def _name_untested() -> str:
+    """Return the shortcuts that every configuration shares, so that their agreement says nothing of them."""
+    names = ", ".join(shortcut.name for shortcut in SHORTCUTS if not shortcut.has_switch)
+    return textwrap.fill(
+        f"These shortcuts cannot be switched off, and were not tested: {names}.", _WIDTH
+    )
 
 
 def _summarise(comparison: Comparison) -> str:
