@@ -3,6 +3,7 @@
 The rest is in pyproject.toml.
 """
 
+import shutil
 import sys
 from pathlib import Path
 
@@ -24,8 +25,10 @@ class BuildWithShippedFiles(build_py):
 
         build_parse_tables(Path(self.build_lib))
         shipped = Path(self.build_lib, "dsmc/cli/shipped")
-        for folder in ("specs", "models", "docs"):
+        for folder in ("specs", "models"):
             self.copy_tree(folder, str(shipped / folder))
+        design_notes = shutil.ignore_patterns("design", "adr")
+        shutil.copytree("docs", shipped / "docs", ignore=design_notes, dirs_exist_ok=True)
         self.copy_file("CHANGELOG.md", str(shipped))
 
 

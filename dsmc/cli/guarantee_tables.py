@@ -42,6 +42,9 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             "operations": _render_table(operations, stated | cited),
             "events": _render_table(events, stated | cited),
             "levels": _render_table([row for row in levels if row in in_specs], named | cited),
+            "further levels": _render_table(
+                [row for row in levels if row.is_for_recordings], named
+            ),
             "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
             "variants": _render_table(variants, stated | cited),
         },
@@ -49,9 +52,6 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
             "workloads": _render_table(
                 list_declarations(Subject.OPERATIONS, Family.WORKLOAD), named
             ),
-        },
-        "design/isolation.md": {
-            "levels": _render_table([row for row in levels if row.is_for_recordings], named),
         },
     }
 

@@ -29,8 +29,8 @@ def first_column(page: str, section: str = "# ", end: str | None = None) -> set[
 
 
 def test_the_page_of_isolation_has_a_row_for_each_level_and_anomaly() -> None:
-    main = first_column("reference/guarantees.md", "## Isolation levels", end="## Clauses")
-    assert {*ALL_LEVELS, *ANOMALIES} == main | first_column("design/isolation.md")
+    listed = first_column("reference/guarantees.md", "## Isolation levels", end="## Clauses")
+    assert {*ALL_LEVELS, *ANOMALIES} == listed
 
 
 def test_the_page_of_histories_has_a_row_for_each_format_and_workload() -> None:

@@ -65,6 +65,7 @@ def test_source_paths_exist(page: Path) -> None:
     ("index", "pattern"),
     [
         ("README.md", "docs/*.md"),
+        ("docs/README.md", "docs/*.md"),
         ("docs/reference/README.md", "docs/reference/*.md"),
         ("docs/design/README.md", "docs/design/*.md"),
         ("docs/design/README.md", "docs/adr/*.md"),
@@ -74,3 +75,9 @@ def test_index_lists_every_page(index: str, pattern: str) -> None:
     page = ROOT / index
     linked = {(page.parent / link).resolve() for link in find_links(page)}
     assert {path.resolve() for path in ROOT.glob(pattern) if path != page} - linked == set()
+
+
+def test_no_page_for_users_links_to_a_design_note() -> None:
+    pages = [*ROOT.glob("docs/*.md"), *ROOT.glob("docs/reference/*.md")]
+    links = [link for page in pages for link in find_links(page)]
+    assert [link for link in links if re.search(r"\b(design|adr)/", link)] == []

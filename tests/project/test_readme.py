@@ -163,7 +163,7 @@ def test_guide_output(path: Path) -> None:
 @pytest.mark.parametrize(
     ("before", "number"),
     [
-        ("(design/symbolic.md#tables) |", MAX_DENSE),
+        ("a signed message together |", MAX_DENSE),
         ("a `pick` or parameter that is not symbolic |", MAX_DOMAIN),
         ("alternatives in one pattern |", MAX_COMBINATIONS),
         ("Iterations of a `while` in one step |", MAX_ROUNDS),
@@ -172,7 +172,7 @@ def test_guide_output(path: Path) -> None:
         ("Distinct wide values in the history of one run |", MOST_TOKENS),
         ("States searched for a scenario |", MAX_SCENARIO_STATES),
         ("faults.md#long-durations) |", MOST_TICKS),
-        ("overshoot `--max-states` by up to", BATCH),
+        ("`--max-states` only after every", BATCH),
     ],
 )
 def test_limits_give_the_numbers(before: str, number: int) -> None:

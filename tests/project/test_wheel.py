@@ -98,7 +98,8 @@ def test_building_the_parse_tables_needs_only_lark(package, tmp_path):
 def test_it_prints_the_manual(package, run):
     docs = package / "cli/shipped/docs"
     shipped = {path.relative_to(docs) for path in docs.rglob("*")}
-    assert shipped == {path.relative_to(ROOT / "docs") for path in ROOT.glob("docs/**/*")}
+    written = {path.relative_to(ROOT / "docs") for path in ROOT.glob("docs/**/*")}
+    assert shipped == {path for path in written if path.parts[0] not in ("design", "adr")}
     append(docs / "guide.md", "From the wheel.\n")
     guide = run("manual", "guide")
     assert guide.endswith("From the wheel.\n")
