@@ -67,3 +67,25 @@ def test_python_examples(monkeypatch: pytest.MonkeyPatch) -> None:
     result = doctest.DocTestRunner(verbose=False).run(examples)
     assert result.attempted > 0
     assert result.failed == 0
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "exit_code"),
+    [
+        ("faults { restart Bank at most 1 }", "", 0),
+        ("logged += order", "cached += order", 1),
+        ("Bank.charges <= 1", "Bank.charges <= 2", 1),
+        ("never stuck can_finish", "reachable may_finish", 2),
+    ],
+    ids=["unchanged design", "bug", "weaker property", "other property"],
+)
+def test_protected_models_notice_a_weaker_spec(run_dsmc, tmp_path, old, new, exit_code):
+    design, _, _ = find_blocks("brief", "dsm")[0].partition("\nmodel ")
+    (models,) = re.findall(r"(?ms)^model ci of .*?(?=^```)", read_page("integration"))
+    assert old in design
+    design = design.replace("faults { restart Bank at most 1 }", "").replace(old, new)
+    for folder, text in (("specs", design), ("models", models)):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "billing.dsm").write_text(text)
+    result = run_dsmc("test", tmp_path / "specs", tmp_path / "models")
+    assert result.exit_code == exit_code, result.output
