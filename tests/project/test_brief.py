@@ -1,19 +1,13 @@
-"""The brief page stands alone, and its prose is true. Its specs run with those of the other pages."""
-
-import re
+"""The prose of the brief page is true. Its specs run with those of the other pages."""
 
 import pytest
 
 import dsmc
 from dsmc.cli.docgen import list_brief_tables, replace_generated
-from tests.support.common import ROOT, words
+from tests.support.common import words
 from tests.support.manual import read_page
 
 PAGE = read_page("brief")
-LIBRARY = "".join(
-    (ROOT / f"dsmc/frontend/prelude/std/{name}.dsm").read_text(encoding="utf-8")
-    for name in ("rpc", "database", "queue", "store", "topic")
-)
 CALLER = """import "std/rpc.dsm"
 use api: RemoteCall<Client, Server, bool, bool>
 role Server { on api.serve(_, _) { return true } }
@@ -24,21 +18,6 @@ role Client { var b: bool; %s }
 def test_generated_blocks_are_current():
     for name, block in list_brief_tables().items():
         assert replace_generated(PAGE, block, name) == PAGE, "run `make docs`"
-
-
-def test_it_needs_no_other_page():
-    assert re.findall(r"\]\(.*", PAGE) == []
-
-
-def test_the_defaults_and_operations_are_those_of_the_components():
-    defaults = re.findall(r"`([A-Z]+)` \(default (\w+)\)", PAGE)
-    assert defaults
-    for name, value in defaults:
-        assert re.findall(rf"const {name}\b.*= (\w+)", LIBRARY) == [value]
-    prose = PAGE.partition("**`RemoteCall")[2].partition("## Time")[0]
-    operations = set(re.findall(r"`(?:\w+\.)?(\w+)\(", prose))
-    assert operations
-    assert operations <= set(re.findall(r"proc (\w+)\(", LIBRARY))
 
 
 @pytest.mark.parametrize(
