@@ -65,7 +65,7 @@ def render(run_dsmc, spec, tmp_path, monkeypatch):
     spec(SPEC)
     monkeypatch.chdir(tmp_path)
 
-    def add_rare_caveats(report, _):
+    def add_rare_caveats(report, *_):
         kinds = (CaveatKind.INCOMPLETE_REVIEW, CaveatKind.SKIPPED_REVIEW, CaveatKind.UNSAVED_WORK)
         rare = (Caveat(kind, f"{WORDS[kind]}!") for kind in kinds)
         return stage.replace(report, notes=(*report.notes, *rare))

@@ -164,7 +164,7 @@ def test_a_guarantee_with_rows_fails_under_its_own_name(run, recovery):
 
 
 def test_a_warning_does_not_say_that_a_failed_guarantee_holds(run):
-    output = run(UNDELIVERED, "test --markdown s.md --sarif s.sarif")
+    output = run(UNDELIVERED, "test --keep-going --markdown s.md --sarif s.sarif")
     for text in (output, Path("s.md").read_text()):
         assert "exactly_once fails at rest; otherwise it holds, but vacuously" in text
         assert "exactly_once holds," not in text

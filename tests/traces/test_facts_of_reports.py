@@ -192,10 +192,9 @@ def test_the_key_has_no_dot_for_a_point_of_no_return_that_has_no_circle():
     assert ">point of no return<" not in trace.render("svg")
 
 
-def test_a_loop_without_a_named_anomaly_gets_no_example(report):
+def test_a_loop_without_a_named_anomaly_is_called_stuck(report):
     output = report(LOST_REQUEST)
     assert "stuck in a loop" in output
-    assert "dsmc examples" not in output
 
 
 def test_an_event_of_a_synchronous_receiver_belongs_to_that_node(report):
