@@ -3,6 +3,7 @@
 import pytest
 
 from dsmc.checker.api import check, load, warnings
+from dsmc.frontend.static_warnings import list_unconfirmed_suspects
 
 SPEC = """message M(v: 0..1)
 message Go
@@ -48,3 +49,19 @@ def test_warns_if_the_verdict_depends_on_a_repeat(spec, sender, receiver, faults
 def test_no_warning_without_a_usable_repeat(spec, sender, receiver):
     (job,) = load(spec(SPEC.format(sender, receiver, "")))
     assert "D811" not in [w.code for w in warnings(job)]
+
+
+@pytest.mark.parametrize(
+    ("process", "is_likely"),
+    [
+        ("process { either { collect() } or { collect() } }", False),
+        ("process { collect(); collect() }", True),
+        ("process { either { collect(); collect() } or { skip } }", True),
+        ("process p[2] { either { collect() } or { collect() } }", True),
+    ],
+)
+def test_quorums_in_exclusive_branches_do_not_follow_each_other(spec, process, is_likely):
+    receiver = f"{process}; proc collect() {{ receive 2 of M(_) {{ n += 1 }} }}"
+    (job,) = load(spec(SPEC.format(TWICE, receiver, "")))
+    suspects = [one for one in list_unconfirmed_suspects(job) if one.warning.code == "D811"]
+    assert {suspect.likely for suspect in suspects} == {is_likely}

@@ -244,8 +244,32 @@ def _recurs(code: RoleCode, quorum: _Quorum) -> bool:
     if isinstance(quorum, QuorumHandler):
         return _fires_again(code, quorum, round_parts)
 
-    kinds = [other.pattern.kind for other in _list_quorums(code)]
-    return kinds.count(quorum.pattern.kind) > 1 or _is_in_loop(code, quorum, round_parts)
+    kind = quorum.pattern.kind
+    count = sum(handler.pattern.kind == kind for handler in code.quorum_handlers)
+    for process in code.processes:
+        runs_once = process.count == 1 and not process.is_task
+        count += _count_quorums(process.body, kind, runs_once=runs_once)
+    return count > 1 or _is_in_loop(code, quorum, round_parts)
+
+
+def _count_quorums(block: s.Block, kind: str, *, runs_once: bool) -> int:
+    """Count the places at which some code collects a kind of message.
+
+    Code that `runs_once` takes only one branch of a choice, so only the branch with the most places counts.
+    """
+    count = 0
+    for statement in block:
+        if isinstance(statement, s.Receive):
+            collects = (arm for arm in statement.arms if isinstance(arm, s.Collect))
+            count += sum(arm.pattern.kind == kind for arm in collects)
+
+        is_once = runs_once and not isinstance(statement, AnyLoop)
+        inner = [_count_quorums(body, kind, runs_once=is_once) for body in s.blocks_of(statement)]
+        if is_once and isinstance(statement, s.If | s.Choose):
+            count += max(inner, default=0)
+        else:
+            count += sum(inner)
+    return count
 
 
 def _fires_again(code: RoleCode, quorum: QuorumHandler, round_parts: set[x.Expr]) -> bool:
