@@ -24,7 +24,6 @@ from dsmc.checker.results import Result, Surprise
 from dsmc.frontend.project import Job
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
-from dsmc.reports.cause_places import locate_cause
 from dsmc.reports.guarantees import map_parts, name_guarantee
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
@@ -57,6 +56,8 @@ def describe_violation(job: Job, system: System, result: Result) -> Violation:
     assert trace is not None
     cause = None
     with contain_defect("locating a cause"):
+        from dsmc.reports.cause_places import locate_cause
+
         cause = locate_cause(job, result)
 
     subject = name_guarantee(job, system, result.name)
