@@ -14,15 +14,14 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Span
-from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.transactions.analysis import (
     Transactions,
     analyse,
     list_marks,
     list_outside_variables,
 )
-from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, mark_calls
-from dsmc.frontend.pitfalls.transactions import add_failures
+from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call
+from dsmc.frontend.pitfalls.transactions import inline_marked_calls
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import stmt as s
 from dsmc.ir.flow import Flow
@@ -44,7 +43,7 @@ def check_rollbacks(written: Program) -> Iterator[Diagnostic]:
     instances = {mark.text for block in code_of(written) for mark in list_marks(block)}
     if not has_events or not instances:
         return
-    program = procs(mark_calls(add_failures(written)))
+    program = inline_marked_calls(written)
     outside = _list_outside_variables(program, instances)
     processes = [process for code in program.codes for process in code.processes]
 

@@ -16,11 +16,10 @@ from functools import partial
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
-from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, list_calls, mark_calls
+from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, list_calls
 from dsmc.frontend.pitfalls.suspect import Suspect, Witness
-from dsmc.frontend.pitfalls.transactions import add_failures
+from dsmc.frontend.pitfalls.transactions import inline_marked_calls
 from dsmc.frontend.pitfalls.witnesses import instrument, make_ghost, report_if
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -43,7 +42,7 @@ def check_surviving_events(written: Program) -> Iterator[Suspect]:
     histories = {h.name for h in written.histories if h.object in ("commit", "replicas")} & judged
     if not histories or not any(any(list_marks(block)) for block in code_of(written)):
         return
-    program = procs(mark_calls(add_failures(written)))
+    program = inline_marked_calls(written)
 
     suspected: list[tuple[Span, str]] = []
     for process in (process for code in program.codes for process in code.processes):

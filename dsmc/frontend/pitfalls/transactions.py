@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
+from dsmc.base.frozen import cache_on_node
 from dsmc.base.source import Span
 from dsmc.frontend.lower.faults.fail import fail
 from dsmc.frontend.lower.flow.titles import title
@@ -30,7 +31,7 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
     """Warn of locks that end with their statement, and of effects whose time is unclear or too late."""
     if not any(any(list_marks(block)) for block in code_of(written)):
         return
-    program = procs(mark_calls(add_failures(written)))
+    program = inline_marked_calls(written)
     processes = [process for code in program.codes for process in code.processes]
 
     # One `on commit` block may be inlined in several places, and any instance may defer it.
@@ -69,11 +70,16 @@ def _check_instance(analysis: Transactions, *, is_named: bool) -> Iterator[Diagn
         yield _warn_unmarked(update, reason, name, is_named=is_named)
 
 
-def add_failures(program: Program) -> Program:
-    """Add the throws of faults, as lowering does. They can lead a transaction into a `catch`."""
+@cache_on_node
+def inline_marked_calls(written: Program) -> Program:
+    """Return the program with its procedures inlined, and a mark after each call of a database.
+
+    It has the throws of faults, as after lowering, since they can lead a transaction into a `catch`.
+    """
+    program = written
     with suppress(Mistakes):  # lowering reports them
-        return fail(program)
-    return program
+        program = fail(written)
+    return procs(mark_calls(program))
 
 
 def _warn_unmarked(
