@@ -29,6 +29,10 @@ class Occurrence(Promise):
     need: Need = Need("", "")
     until_quiescence: bool = False
 
+    def only_seeks_event(self) -> bool:
+        """See `Promise`."""
+        return not self.until_quiescence
+
 
 class OccurrenceFlags:
     """The ghost variables and the property of one `Occurrence`."""

@@ -55,7 +55,8 @@ def _may_need_guarantees(program: Program) -> bool:
         return True
     if any(isinstance(prop, (*y.AT_REST, y.Temporal)) for prop in program.properties):
         return True
-    return any(is_temporal(program, p) or has_quiescent_part(program, p) for p in program.promises)
+    promises = (promise for promise in program.promises if not promise.only_seeks_event())
+    return any(is_temporal(program, p) or has_quiescent_part(program, p) for p in promises)
 
 
 def _lower_with(
