@@ -3,7 +3,8 @@
 import pytest
 
 from dsmc import Options, load
-from dsmc.checker.api import check
+from dsmc.checker.api import check, check_design
+from dsmc.frontend import lower as lowering
 
 #: Its 3,721 states are too many for Python, and too few for reductions.
 COUNTERS = """var a: 0..60 = 0
@@ -40,6 +41,21 @@ fair action toggle when a == 60 and b == 0 { spin := not spin }
 """
     trapped = COUNTERS.replace("when b < 60", "when b < 60 and (a < 60 or b > 0)")
     assert check_text(spec, trapped + spinning).result("done").word == "violated"
+
+
+def test_a_saga_is_lowered_once_for_its_verdicts_and_once_for_its_reviews(monkeypatch):
+    lowerings = []
+    run_pass = lowering.run_pass
+
+    def count_lowerings(program, step):
+        if step is lowering.PASSES[0]:
+            lowerings.append(program)
+        return run_pass(program, step)
+
+    monkeypatch.setattr(lowering, "run_pass", count_lowerings)
+    (job,) = load("specs/saga_pivot.dsm")
+    assert not check_design(job, Options(threads=1)).surprises
+    assert len(lowerings) == 2
 
 
 def test_stuck_states_are_sought_in_the_system_of_the_check(spec, monkeypatch):

@@ -248,17 +248,15 @@ def test_shortening_has_a_deadline_unless_a_length_is_expected(expected):
     assert not found.statistics.complete
 
 
-@pytest.mark.parametrize(
-    ("work", "expected", "is_shortened"), [(0.3, (), True), (2.0, (), False), (2.0, (0,), True)]
-)
-def test_no_costly_preparation_is_repeated_for_a_witness(work, expected, is_shortened):
+@pytest.mark.parametrize(("expected", "is_shortened"), [((), False), ((0,), True)])
+def test_a_witness_is_shortened_only_for_an_expected_length(expected, is_shortened):
     query = replace(
         QUERY,
         question=replace(QUERY.question, shortest=frozenset(expected)),
         facts=replace(QUERY.facts, witnesses=frozenset({0})),
     )
     long = searched(None, {0: RUN}, proven={1}, shortest=False)
-    last = follow_log(query, TOO_LARGE, replace(STATIC, work=work), long)
+    last = follow_log(query, TOO_LARGE, STATIC, long)
     assert isinstance(last, SearchOutcome) != is_shortened
 
 
