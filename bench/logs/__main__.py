@@ -121,7 +121,9 @@ def measure_etcd(share: float, skew: str) -> Measurement:
     """Measure the beginning of the recording."""
     spec = ROOT / "specs/etcd_election.dsm"
     options = [str(spec), "--rules", str(spec.with_suffix(".toml")), "-D", "TERMS=1000"]
-    return measure([*options, "--skew", skew], lambda folder: write_beginning(folder, share))
+    return measure(
+        [*options, "--skew", skew, "--partial"], lambda folder: write_beginning(folder, share)
+    )
 
 
 def measure_saga(copies: int) -> Measurement:

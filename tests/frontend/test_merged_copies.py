@@ -193,7 +193,7 @@ faults {{ duplicate Pay }}
 
 
 @pytest.mark.parametrize("sends", [1, 2])
-def test_complete_logs_state_that_a_merged_copy_may_leave_work(spec, tmp_path, sends):
+def test_complete_logs_do_not_pass_if_a_merged_copy_leaves_work(spec, tmp_path, sends):
     lines = [
         {"node": "Shop", "event": "placed", "order": "a"},
         {"node": "Bank", "event": "paid", "order": "a"},
@@ -201,8 +201,7 @@ def test_complete_logs_state_that_a_merged_copy_may_leave_work(spec, tmp_path, s
     report = check_logs(
         spec(ORDERS_PAID.format(sends=sends)), write_log(tmp_path, lines), complete=True
     )
-    assert report.conforms
-    assert any("a further copy" in text for text in report.assumptions) == (sends == 2)
+    assert report.passes == (sends == 1)
 
 
 @pytest.mark.parametrize(

@@ -33,6 +33,9 @@ PREPARATIONS = {
         """sed -i.old -E 's/(two_leaders.jsonl --json", "exit": )0/\\11/' keys.json"""
     ),
     ("release_cf67bfbe", "log_keys"): "sed -i.old 's/--skew 1s --json/--partial &/' keys.json",
+    ("release_cf67bfbe", "log_ids"): 'dsmc() { command dsmc "${@/--complete/--partial}"; }',
+    ("release_246d402c", "log_text_rules"): 'dsmc() { command dsmc "$@" --partial; }',
+    ("release_246d402c", "client"): "sed -i.old 's/skew=skew,/& partial=True,/' client.py",
     ("release_fed9fd90", "client"): "sed -i.old 's/runs=15/faults=[], &/' client.py",
     ("release_c78c0539", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",
     ("release_cf67bfbe", "client"): "sed -i.old 's/skew=1)/skew=1, partial=True)/' client.py",

@@ -207,7 +207,7 @@ def run_trial(seed, folder, shape="service"):
     rng, counts = Random(seed), Counter()
     text, shares = SHAPES[shape](rng)
     job, complete = load_text(text), rng.random() < 0.3
-    whole = SystemChecker(job, complete=complete)
+    whole = SystemChecker(job, complete=complete, partial=not complete)
     # Without a declared count, a role of two or three ids is not taken for a fixed cluster.
     by_id = LogChecker(
         job if shares else load_text(text.replace("Id[2]", "Id[1]").replace("Id[3]", "Id[1]")),

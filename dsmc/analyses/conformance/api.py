@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import chain, islice, product
 from pathlib import Path
 
+from dsmc.analyses.conformance.doubts import settle_doubts
 from dsmc.analyses.conformance.gaps import find_lost_batches, insert_lines
 from dsmc.analyses.conformance.ids.checking import IdChecker
 from dsmc.analyses.conformance.ids.finding import choose_checker
@@ -53,7 +54,8 @@ def check_logs(
 
     `spec` is a file, or a job from `load`. Clocks differ by at most `skew`, which is a number of
     seconds or a duration such as "50ms". None or "any" ignores them. If the logs are `complete`, they
-    cover the whole run of every node and show every crash. If they are `partial`, ids may be unfinished.
+    cover the whole run of every node up to its rest, and show every crash. If they are `partial`, the
+    system was still at work.
     """
     skew = parse_skew(skew)
     name = (spec.name or spec.path.stem) if isinstance(spec, Job) else Path(spec).stem
@@ -93,7 +95,9 @@ class LogChecker:
         self._compile(job)
 
     def _compile(self, job: Job) -> None:
-        self._checker, self._refusals = choose_checker(job, complete=self._complete)
+        self._checker, self._refusals = choose_checker(
+            job, complete=self._complete, partial=self._partial
+        )
         self._job = job
         self._system = self._checker.system
 
@@ -147,14 +151,19 @@ class LogChecker:
     def _explain_doubt(self, report: LogReport) -> str:
         """Return why conforming logs neither pass nor fail, or else the empty string."""
         doubt = report.explain_open_properties()
-        if doubt or report.violations or self._complete or self._partial:
+        if doubt or report.violations:
             return doubt
-        unfinished = next(iter(report.ids.last_lines), "") if report.ids else ""
-        if id := unfinished or report.unfinished:
-            return (
-                f"{id} is unfinished; give --complete if no line was to follow, or else --partial"
-            )
-        return ""
+        if not self._complete and not self._partial:
+            id = next(iter(report.ids.last_lines), "") if report.ids else ""
+            unfinished = f"{id} is unfinished" if id else report.unfinished
+            if unfinished:
+                return f"{unfinished}; give --complete if no line was to follow, or else --partial"
+
+        with catch_stop() as caught:
+            return settle_doubts(self._job)
+        if caught.is_interrupt:
+            raise KeyboardInterrupt
+        return caught.reason
 
     def _try_other_readings(
         self, first: LogReport, logs: Logs, max_states: int | None

@@ -7,15 +7,14 @@ only if this search visits every matching run in vain.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.moves import Moves
-from dsmc.analyses.conformance.raw import get_target
-from dsmc.analyses.conformance.replay import Replay, find_violations, replay
+from dsmc.analyses.conformance.moves import Moves, Point
+from dsmc.analyses.conformance.replay import Replay, find_violation, list_safe_starts, replay
 from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Timeline
-from dsmc.backends.python.machine import PythonMachine, RawStep
-from dsmc.engine.machine import State
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.stop import Cause, Stop
 
 
@@ -26,13 +25,14 @@ class Avoidance(NamedTuple):
     doubt: str = ""
 
 
-def avoid_violations(machine: PythonMachine, timeline: Timeline, max_states: int) -> Avoidance:
-    """Search the runs of a machine that has the observers of its guarantees."""
-
-    def is_safe(states: list[State], steps: list[RawStep]) -> bool:
-        return not any(find_violations(machine, Replay(states, positions=[], steps=steps)))
-
-    starts = [(state, marks) for state, marks in machine.raw_starts if is_safe([state], [])]
+def avoid_violations(
+    machine: PythonMachine,
+    timeline: Timeline,
+    max_states: int,
+    accepts: Callable[[Point], bool] = lambda _: True,
+) -> Avoidance:
+    """Search the runs of a machine that has the observers of its guarantees, for an end that it `accepts`."""
+    starts = list_safe_starts(machine)
     copy_limit = 2
     states_left = max_states
     while True:
@@ -41,7 +41,8 @@ def avoid_violations(machine: PythonMachine, timeline: Timeline, max_states: int
             timeline,
             copy_limit=copy_limit,
             starts=starts,
-            allows=lambda state, step: is_safe([state, get_target(step)], [step]),
+            accepts=accepts,
+            allows=lambda state, step: find_violation(machine, state, step) is None,
         )
         search = Search(moves)
         search.resume(states_left, states_left)

@@ -61,6 +61,8 @@ class Choices:
         self._constants: set[int] = set()
         #: Whether the spec only copies wide values and compares them with constants.
         self._is_copied_only = True
+        #: How often a step has chosen among values that may lack the one it needs.
+        self.incomplete_offers = 0
 
     @property
     def is_exact(self) -> bool:
@@ -148,6 +150,8 @@ class Choices:
         return _list_values(domain.values, self._numbers)
 
     def _encode_offered(self, name: str) -> tuple[Register, ...]:
+        if not self._is_copied_only and self._numbers is not None:
+            self.incomplete_offers += 1
         if name not in self._registers:
             of = self._domains[name].type
             self._registers[name] = tuple(encode(of, value) for value in self._list_offered(name))

@@ -13,10 +13,17 @@ from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.moves import find_plain_bags
 from dsmc.analyses.conformance.properties import name_safety_part
 from dsmc.analyses.conformance.raw import RawMark, get_action_number, get_marks, get_target
-from dsmc.analyses.conformance.replay import Replay, find_violations, list_steps, without_joins
+from dsmc.analyses.conformance.replay import (
+    Replay,
+    SetAside,
+    find_violations,
+    list_steps,
+    without_joins,
+)
 from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce, poll
@@ -64,12 +71,18 @@ class GuaranteeJudge:
         self._names = [name_safety_part(promise) for promise in promises]
         self._prefixes = tuple(f"{promise.history}." for promise in promises)
         self._follower: _Follower | None = None
+        #: The latest run and its judgement, which the search for its end needs again.
+        self._latest: tuple[Replay, Judgement] | None = None
 
     @property
-    def machine(self) -> PythonMachine:
-        """The machine with the observers, to which the run of a `Judgement` belongs."""
+    def _machine(self) -> PythonMachine:
         assert self._follower is not None
         return self._follower.machine
+
+    @cached_property
+    def system(self) -> y.System:
+        """The system with the observers, and with its wide choices as written. Raises `Mistakes`."""
+        return lower(self.program)
 
     def summarise(self, run: Replay) -> Hashable:
         """Return a key that is equal for runs that have the same actions and the same history."""
@@ -85,12 +98,18 @@ class GuaranteeJudge:
 
     def judge(self, run: Replay) -> Judgement:
         """Judge a run. If that stops early, the violations up to then still count."""
+        if self._latest is None or self._latest[0] is not run:
+            self._latest = run, self._judge_anew(run)
+        return self._latest[1]
+
+    def _judge_anew(self, run: Replay) -> Judgement:
         repeated = Replay(states=[], positions=run.positions, steps=[])
         try:
             with enforce(_SECONDS):
-                self._follower = self._follower or _Follower(self.program, self._plain)
+                self._follower = self._follower or _Follower(self.system, self._plain)
                 self._follower.choices.copy_offers(self._plain_choices)
                 obstacle = self._follower.repeat(run, repeated)
+                repeated = repeated._replace(set_aside=self._follower.list_set_aside(run))
         except LimitReached as error:
             obstacle = f"{error} was reached"
         except Mistakes as mistakes:
@@ -112,7 +131,7 @@ class GuaranteeJudge:
     def _list_violations(self, run: Replay) -> list[tuple[y.Property, int]]:
         if not run.states:
             return []
-        found = list(find_violations(self.machine, run, only=self._names))
+        found = list(find_violations(self._machine, run, only=self._names))
         violated = {prop.name for prop, _ in found}
         # The run of a weaker guarantee explains the violation of its readings too.
         return [
@@ -122,8 +141,8 @@ class GuaranteeJudge:
         ]
 
     def _list_undecided(self, state: State) -> Iterator[str]:
-        values = self.machine.decode(state)
-        for observer in self.machine.system.observers:
+        values = self._machine.decode(state)
+        for observer in self._machine.system.observers:
             name = name_safety_part(observer.promise)
             if name in self._names and values[observer.variable] == UNDECIDED:
                 yield name
@@ -132,10 +151,10 @@ class GuaranteeJudge:
 class _Follower:
     """The system with the observers, and how its states and steps correspond to those without."""
 
-    def __init__(self, program: Program, plain: PythonMachine) -> None:
+    def __init__(self, observed: y.System, plain: PythonMachine) -> None:
         self._plain = plain
         self.choices = Choices()
-        self.machine = LeapingMachine(self.choices.narrow(lower(program)))
+        self.machine = LeapingMachine(self.choices.narrow(observed))
         self.choices.attach(self.machine)
 
         system = self.machine.system
@@ -173,6 +192,10 @@ class _Follower:
             repeated.steps.append(found)
             repeated.states.append(get_target(found))
         return ""
+
+    def list_set_aside(self, run: Replay) -> list[SetAside]:
+        """Return the messages that the repeated run lacks too."""
+        return [aside for aside in run.set_aside if aside.channel in self._common]
 
     def _translate_start(self, plain_state: State) -> State | None:
         """Return the first state with its observers. The run of one id may begin after the initial state."""

@@ -24,11 +24,11 @@ from dsmc.backends.acting import labels
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.engine.machine import State
 from dsmc.ir import types as t
-from dsmc.ir.access import find_renumbered_channels
+from dsmc.ir.access import find_renumbered_channels, looked_at
 from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.names import PLACE
 from dsmc.ir.ops import RangeError
-from dsmc.ir.system import Action, Kind
+from dsmc.ir.system import Action, Invariant, Kind, NoDeadlock, Quiescent, Transition
 
 #: The cost of an unlogged step that probably helps the due node.
 _NEAR = 1
@@ -40,7 +40,8 @@ _OUT_OF_TURN = 3
 _PENALTY = 2
 #: Stands for the node of an action that belongs to no node.
 _NO_NODE = -1
-_REACTIONS = (Kind.HANDLER, Kind.STEP, Kind.RECOVERY)
+#: The steps that follow from earlier ones, without a request, a timeout or a restart.
+REACTIONS = (Kind.HANDLER, Kind.STEP)
 #: An initial state and its marks.
 Start: TypeAlias = tuple[State, tuple[RawMark, ...]]
 
@@ -83,14 +84,26 @@ class Move:
 
 
 def find_plain_bags(machine: PythonMachine) -> dict[int, str]:
-    """Return the channels in which a further message disables nothing, by their place in a state."""
+    """Return the channels in which a further message disables and violates nothing, by their place."""
     system = machine.system
-    inspected = {*system.watched, *find_renumbered_channels(system)}
+    conditions = []
+    for prop in system.properties:
+        if isinstance(prop, Invariant | Transition | Quiescent):
+            conditions.append(prop.expr)
+        elif isinstance(prop, NoDeadlock):
+            conditions.append(prop.final)
+    judged = looked_at(conditions, system.functions_by_name)
+    inspected = {*system.watched, *find_renumbered_channels(system), *judged}
     return {
         place: name
         for place, (name, of) in enumerate(machine.layout.boxed, 1)
         if name in system.channels and name not in inspected and isinstance(of, t.Bag)
     }
+
+
+def is_loss(action: Action) -> bool:
+    """Return whether an action is a fault of the network that removes a message."""
+    return action.origin.fault in list_faults(Trait.REMOVES) and not action.origin.node
 
 
 class Moves:
@@ -151,8 +164,7 @@ class Moves:
     def _only_discards(self, action: Action) -> bool:
         """Is it the loss of a message that may just as well stay in flight?"""
         domain = action.params[0].domain if action.params else None
-        is_loss = action.origin.fault in list_faults(Trait.REMOVES) and not action.origin.node
-        return is_loss and getattr(domain, "name", "") in self._bags.values()
+        return is_loss(action) and getattr(domain, "name", "") in self._bags.values()
 
     def list_starts(self) -> Iterator[Point]:
         """Yield the initial states whose events fit the logs."""
@@ -227,7 +239,7 @@ class Moves:
         elif is_fault:
             cost = UNLOGGED + _PENALTY
         else:
-            cost = _NEAR if node == due and kind in _REACTIONS else UNLOGGED
+            cost = _NEAR if node == due and kind in (*REACTIONS, Kind.RECOVERY) else UNLOGGED
 
         rank = (not is_logged, -len(gained))  # lines first, and then the steps that send most
         successor = Point(state, positions, point, number, arguments, marks)

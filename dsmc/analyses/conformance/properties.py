@@ -14,56 +14,72 @@ from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.temporal import Always, Now, is_liveness, list_conjuncts
 
-_NOT_OF_STEPS = "logs are checked only for what must hold at every step"
+_NOT_OF_RUNS = "no finite run can violate it"
+_NOT_AT_REST = "partial logs do not show the system at rest"
+_NO_JOINT_DEADLOCK = "a further id can always begin"
 _NOT_AN_INVARIANT = "a log could violate it, but only `ltl` of the form `always e` is judged"
 _NOT_OF_EACH_ID = "the ids are checked one at a time"
+#: The reasons that leave no doubt.
+_BEYOND_LOGS = (_NOT_OF_RUNS, _NOT_AT_REST, _NO_JOINT_DEADLOCK)
 
 
 class SelectedProperties(NamedTuple):
-    """The invariants, transition properties and guarantees to judge, and the properties that are left."""
+    """The properties and guarantees to judge, and those that are left."""
 
-    safety: tuple[y.Property, ...]
+    properties: tuple[y.Property, ...]
     promises: tuple[Promise, ...]
     #: The stricter readings of the `promises` that a single run can violate.
     readings: tuple[StatedReading, ...]
     unchecked: tuple[UncheckedProperty, ...]
 
 
-def select_properties(program: Program, omitted: Container[str]) -> SelectedProperties:
+def select_properties(
+    program: Program, omitted: Container[str], *, partial: bool
+) -> SelectedProperties:
     """Divide the properties. The `omitted` ones cannot be judged on the run of a single id."""
-    safety: list[y.Property] = []
+    properties: list[y.Property] = []
     reasons: dict[str, str] = {}
     for prop in map(_restate_as_invariant, program.properties):
-        if isinstance(prop, y.Temporal) and not is_liveness(prop.formula):
-            reasons[prop.name] = _NOT_AN_INVARIANT
-        elif not isinstance(prop, y.Invariant | y.Transition):
-            if prop.span.text:  # the implicit `no_deadlock` is not worth a line in every report
-                reasons[prop.name] = _NOT_OF_STEPS
-        elif prop.name in omitted:
-            reasons[prop.name] = _NOT_OF_EACH_ID
-        else:
-            safety.append(prop)
+        reason = _explain_omission(prop, omitted, partial=partial)
+        if not reason:
+            properties.append(prop)
+        elif prop.span.text:  # the implicit `no_deadlock` is not worth a line in every report
+            reasons[prop.name] = reason
 
     promises = []
     readings: dict[str, StatedReading] = {}
     for promise in program.promises:
         names = list_properties(program, promise)
-        if _has_safety_part(program, promise):
-            safety_name = names.pop(0)
-            if promise.property in omitted:
-                reasons[safety_name] = _NOT_OF_EACH_ID
-            else:
-                promises.append(promise)
-                readings |= {stated.name: stated for stated in _list_readings(program, promise)}
-        reasons |= dict.fromkeys(names, _NOT_OF_STEPS)
+        judged = _list_judged(program, promise, partial=partial)
+        reason = _NOT_OF_RUNS if is_temporal(program, promise) else _NOT_AT_REST
+        reasons |= {name: reason for name in names if name not in judged}
+        if promise.property in omitted:
+            reasons |= dict.fromkeys(judged, _NOT_OF_EACH_ID)
+        elif judged:
+            promises.append(promise)
+            for stated in _list_readings(program, promise, partial=partial):
+                readings[stated.name] = stated
 
     unchecked = (
-        UncheckedProperty(name, reason, is_beyond_logs=reason == _NOT_OF_STEPS)
+        UncheckedProperty(name, reason, is_beyond_logs=reason in _BEYOND_LOGS)
         for name, reason in reasons.items()
     )
     return SelectedProperties(
-        tuple(safety), tuple(promises), tuple(readings.values()), tuple(unchecked)
+        tuple(properties), tuple(promises), tuple(readings.values()), tuple(unchecked)
     )
+
+
+def _explain_omission(prop: y.Property, omitted: Container[str], *, partial: bool) -> str:
+    """Return why a property is not judged, or else the empty string."""
+    if isinstance(prop, y.Temporal) and not is_liveness(prop.formula):
+        return _NOT_AN_INVARIANT
+    if not isinstance(prop, (y.Invariant, y.Transition, *y.AT_REST)):
+        return _NOT_OF_RUNS
+    if partial and isinstance(prop, y.AT_REST):
+        return _NOT_AT_REST
+    if prop.name in omitted:
+        return _NO_JOINT_DEADLOCK if isinstance(prop, y.NoDeadlock) else _NOT_OF_EACH_ID
+    return ""
 
 
 def _restate_as_invariant(prop: y.Property) -> y.Property:
@@ -80,16 +96,23 @@ def _restate_as_invariant(prop: y.Property) -> y.Property:
     return y.Invariant(prop.name, conj(*conditions), prop.doc).at(prop.span)
 
 
-def _list_readings(program: Program, promise: Promise) -> Iterator[StatedReading]:
+def _list_readings(program: Program, promise: Promise, *, partial: bool) -> Iterator[StatedReading]:
     for stated in find_readings(program, promise):
-        if stated.promise and not stated.has_own_runs and _has_safety_part(program, stated.promise):
+        if stated.promise is None or stated.has_own_runs:
+            continue
+        if _list_judged(program, stated.promise, partial=partial):
             yield stated
 
 
-def _has_safety_part(program: Program, promise: Promise) -> bool:
+def _list_judged(program: Program, promise: Promise, *, partial: bool) -> list[str]:
+    """Return the names of the parts of a guarantee that logs can violate."""
     if is_temporal(program, promise):
-        return False
-    return any(part.safety for part in find_parts(program, promise))
+        return []
+    names = list_properties(program, promise)
+    if not partial:
+        return names
+    has_safety_part = any(part.safety for part in find_parts(program, promise))
+    return names[:1] if has_safety_part else []
 
 
 def name_safety_part(promise: Promise) -> str:

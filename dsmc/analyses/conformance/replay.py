@@ -9,7 +9,7 @@ from itertools import pairwise
 from pathlib import PurePath
 from typing import Any, NamedTuple, cast
 
-from dsmc.analyses.conformance.moves import Point, find_plain_bags
+from dsmc.analyses.conformance.moves import Point, Start, find_plain_bags
 from dsmc.analyses.conformance.raw import (
     RawMark,
     get_action_number,
@@ -36,12 +36,20 @@ _JOINS = ("join", "merge")
 _TAKES = ("receive", "lose", "duplicate")
 
 
+class SetAside(NamedTuple):
+    """A message in flight that the states of a run lack."""
+
+    channel: str
+    message: Any
+
+
 class Replay(NamedTuple):
     """A run of the spec. `states` and `positions` have one more element than `steps`."""
 
     states: list[State]
     positions: list[Positions]
     steps: list[RawStep]
+    set_aside: Sequence[SetAside] = ()
 
 
 def list_steps(machine: PythonMachine, number: int, state: State) -> list[RawStep]:
@@ -60,7 +68,8 @@ def replay(machine: PythonMachine, timeline: Timeline, last: Point) -> Replay | 
     """
     bags = find_plain_bags(machine)
     first, *rest = last.list_path()
-    run = Replay([first.state], [first.positions], [])
+    set_aside: list[SetAside] = []
+    run = Replay([first.state], [first.positions], [], set_aside)
     for point in _omit_unneeded(rest, bags):
         poll()
         wanted = (point.action_number, point.labels, point.marks, point.state)
@@ -73,21 +82,36 @@ def replay(machine: PythonMachine, timeline: Timeline, last: Point) -> Replay | 
             return None
 
         positions, _ = progress
-        state = _set_aside(target, point.state, bags)
+        state, removed = _remove_unstored(target, point.state, bags)
+        set_aside += removed
         run.steps.append((number, labels, marks, state))
         run.states.append(state)
         run.positions.append(positions)
     return run if run.positions[-1] == last.positions else None
 
 
-def restore_end(machine: PythonMachine, run: Replay) -> State:
-    """Return the last state of a run, with the messages that were set aside."""
+def restore_messages(machine: PythonMachine, run: Replay) -> Replay:
+    """Return a run whose states have the messages that were set aside."""
+    if not run.set_aside:
+        return run
     bags = find_plain_bags(machine)
-    state = run.states[0]
+    restored = Replay(run.states[:1], run.positions, [])
     for step in run.steps:
         poll()
-        state = get_target(_repeat(machine, state, step, bags) or step)
-    return state
+        restored.steps.append(_repeat(machine, restored.states[-1], step, bags) or step)
+        restored.states.append(get_target(restored.steps[-1]))
+    return restored
+
+
+def add_messages(machine: PythonMachine, state: Any, messages: Sequence[SetAside]) -> State:
+    """Return a state with some further messages in flight."""
+    if not messages:
+        return cast("State", state)
+    parts = list(state)
+    for place, (name, _) in enumerate(machine.layout.boxed, 1):
+        if added := [aside.message for aside in messages if aside.channel == name]:
+            parts[place] = tuple(sorted((*state[place], *added)))
+    return tuple(parts)
 
 
 def _repeat(
@@ -136,15 +160,32 @@ def without_bags(state: Any, bags: dict[int, str]) -> object:
     return [part for place, part in enumerate(state) if place not in bags] if bags else state
 
 
-def _set_aside(state: Any, stored: Any, bags: dict[int, str]) -> State:
-    """Return a state without the messages that are absent from the state that the search stored."""
+def _remove_unstored(state: Any, stored: Any, bags: dict[int, str]) -> tuple[State, list[SetAside]]:
+    """Return a state without the messages that the search did not store, and those messages."""
     if not bags:
-        return cast("State", state)
+        return state, []
     parts = list(state)
-    for place in bags:
+    removed = []
+    for place, channel in bags.items():
         kept = set(stored[place])
         parts[place] = tuple([message for message in state[place] if message in kept])
-    return tuple(parts)
+        removed += [SetAside(channel, message) for message in state[place] if message not in kept]
+    return tuple(parts), removed
+
+
+def list_safe_starts(machine: PythonMachine) -> list[Start]:
+    """Return the initial states that violate no property."""
+    return [
+        (state, marks)
+        for state, marks in machine.raw_starts
+        if not any(find_violations(machine, Replay([state], positions=[], steps=[])))
+    ]
+
+
+def find_violation(machine: PythonMachine, state: State, step: RawStep) -> y.Property | None:
+    """Return a property that a step from a state violates."""
+    run = Replay([state, get_target(step)], positions=[], steps=[step])
+    return next((prop for prop, _ in find_violations(machine, run)), None)
 
 
 def find_violations(

@@ -41,7 +41,7 @@ class Unexplained(Frozen):
     event: str
     text: str
     reasons: tuple[str, ...] = ()
-    #: Whether the line is the last of an unfinished id, and `event` is one that would follow it.
+    #: Whether the line is the last of the logs or of an id, and `event` is one that would follow it.
     is_missing: bool = False
 
     @property
@@ -157,9 +157,9 @@ class LogReport(Frozen):
     open_fields: tuple[OpenField, ...] = ()
     #: The properties on which `violations` is silent. It is empty unless the logs conform.
     unchecked: tuple[UncheckedProperty, ...] = ()
-    #: Why it is unknown whether another matching run avoids the `violations`.
+    #: Why it is unknown whether another matching run avoids the `violations`, or has an end without any.
     doubt: str = ""
-    #: An id that has work left, if the ids were checked together.
+    #: Why the logs pass only if they are partial, unless `ids` shows that.
     unfinished: str = ""
 
     @property
@@ -185,6 +185,8 @@ class LogReport(Frozen):
                 self.doubt
                 and f"one matching run violates {names}, and another may not: {self.doubt}"
             )
+        if self.doubt:
+            return self.doubt
         undecided = [prop.name for prop in self.unchecked if not prop.is_beyond_logs]
         return f"{', '.join(undecided)} could not be checked" if undecided else ""
 

@@ -15,12 +15,22 @@ from collections import defaultdict
 from itertools import count
 
 from dsmc.analyses.conformance.moves import UNLOGGED, Moves, Point
-from dsmc.analyses.conformance.timeline import Positions
+from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.base.limits import poll
 from dsmc.engine.machine import State
 
 #: The search stays at a new deepest level for this many states.
 _PERSISTENCE = 20
+#: The default limit of states, and what each logged event adds to it.
+_BASE_STATES = 100_000
+STATES_PER_EVENT = 20
+#: The time for finding a better run than the first that matches.
+SEARCH_SECONDS = 30
+
+
+def limit_states(timeline: Timeline, max_states: int | None) -> int:
+    """Return the user's limit of states, or else the default for some lines."""
+    return max_states or _BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
 
 
 class Search:

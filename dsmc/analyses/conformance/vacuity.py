@@ -6,14 +6,13 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 
-from dsmc.analyses.conformance.properties import name_safety_part
 from dsmc.analyses.conformance.raw import get_marks
 from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.backends.observing import build_event
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_history, find_parts, list_methods
+from dsmc.frontend.guarantees import find_history, find_parts, list_methods, list_properties
 from dsmc.histories.declarations import Need
 from dsmc.histories.observing.observers import HistoryEvent
 from dsmc.histories.vacuity import explain_vacuity
@@ -33,7 +32,7 @@ def list_vacuous(
             for part in find_parts(program, promise)
         ]
         if all(reasons):
-            yield UncheckedProperty(name_safety_part(promise), reasons[0])
+            yield UncheckedProperty(list_properties(program, promise)[0], reasons[0])
 
 
 def _name_methods(need: Need, history: History) -> Need:

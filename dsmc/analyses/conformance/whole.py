@@ -12,10 +12,14 @@ from dsmc.analyses.conformance.assumptions import list_assumptions, remove_unlog
 from dsmc.analyses.conformance.avoiding import Avoidance, avoid_violations
 from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.decide import Decider, Finding, Outcome
+from dsmc.analyses.conformance.end_rules import UNTRIED_VALUES, EndRules
+from dsmc.analyses.conformance.end_verdicts import judge_end
+from dsmc.analyses.conformance.ending import EndSearch
 from dsmc.analyses.conformance.explain import NO_MESSAGE, Explainer, show_event
 from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.guarantees import TOO_HARD, GuaranteeJudge
 from dsmc.analyses.conformance.guide import Advice, Guide
+from dsmc.analyses.conformance.ids.resizing import list_id_actions
 from dsmc.analyses.conformance.late import explain_late_start, find_late_nodes
 from dsmc.analyses.conformance.moves import Point
 from dsmc.analyses.conformance.nodes import SlicedMachine, list_nodes
@@ -31,11 +35,12 @@ from dsmc.analyses.conformance.report import (
     Unexplained,
     Violation,
 )
+from dsmc.analyses.conformance.search import SEARCH_SECONDS, limit_states
 from dsmc.analyses.conformance.slicing import lower_relaxed, slice_system
 from dsmc.analyses.conformance.timeline import Positions, Timeline
 from dsmc.analyses.conformance.vacuity import list_vacuous
 from dsmc.backends.accelerated.leaps import LeapingMachine
-from dsmc.backends.python.machine import PythonMachine, RawStep
+from dsmc.backends.python.machine import RawStep
 from dsmc.base.caching import cached_property
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
@@ -59,20 +64,13 @@ from dsmc.traces.runs.alike import is_real_run
 from dsmc.traces.story.tail import take_tail
 from dsmc.traces.wording.titles import place
 
-#: The default limit of states, and what each logged event adds to it.
-BASE_STATES = 100_000
-STATES_PER_EVENT = 20
 #: How many steps a diagram shows.
 _DRAWN_STEPS = 30
-#: The time for finding a matching run that avoids a violation.
-_AVOIDING_SECONDS = 30
 
-_UNTRIED_VALUES = (
+_MAY_LACK_VALUES = (
     "the logs do not fit with the logged values, but the spec computes with a choice whose other values"
     " are too many to try (D306); use a smaller range"
 )
-
-_TOO_MANY_VALUES = "a choice has too many values to try (D306)"
 
 
 class Result(NamedTuple):
@@ -83,7 +81,7 @@ class Result(NamedTuple):
     ends_early: bool = False
     #: The checker that has the run, if identical messages had to be kept apart for it.
     unmerged: SystemChecker | None = None
-    #: If that run violates a property: one that violates none, and the checker that has it.
+    #: If the logs pass: a run up to its end that violates no property, and the checker that has it.
     satisfying: tuple[SystemChecker, Replay] | None = None
 
 
@@ -98,10 +96,12 @@ class Lowered(NamedTuple):
     unchecked: tuple[UncheckedProperty, ...] = ()
 
 
-def lower_for_logs(program: Program, *, complete: bool, omitted: Container[str] = ()) -> Lowered:
-    """Lower a program with its safety properties, except the `omitted` ones."""
-    safety, promises, readings, unchecked = select_properties(program, omitted)
-    program = replace(program, properties=safety, promises=(), within=x.TRUE, cuts_at_emits=True)
+def lower_for_logs(
+    program: Program, *, complete: bool, partial: bool = False, omitted: Container[str] = ()
+) -> Lowered:
+    """Lower a program with the properties that logs can violate, except the `omitted` ones."""
+    judged, promises, readings, unchecked = select_properties(program, omitted, partial=partial)
+    program = replace(program, properties=judged, promises=(), within=x.TRUE, cuts_at_emits=True)
     program = replace(program, watches_deadlines=False)  # a log cannot show an endless cycle
     system = lower(program)
     if complete:
@@ -121,13 +121,17 @@ class SystemChecker:
     """A spec, compiled for checking all lines together. Raises `Mistakes`.
 
     The job may be `lowered` already. If the logs are `complete`, they lack nothing at either end.
+    If they are `partial`, the system was still at work when they ended.
     """
 
-    def __init__(self, job: Job, *, complete: bool, lowered: Lowered | None = None) -> None:
+    def __init__(
+        self, job: Job, *, complete: bool, partial: bool = False, lowered: Lowered | None = None
+    ) -> None:
         self.job = job
         self.complete = complete
+        self.partial = partial
         self.choices = Choices()
-        lowered = lowered or lower_for_logs(unchosen(job), complete=complete)
+        lowered = lowered or lower_for_logs(unchosen(job), complete=complete, partial=partial)
         self._program = lowered.program
         self._source = lowered
         system = lowered.system
@@ -151,13 +155,15 @@ class SystemChecker:
         self.choices.attach(self.machine)
         #: Judges the guarantees on a matching run, if the spec has any that a run can violate.
         self.judge: GuaranteeJudge | None = None
-        if lowered.promises:
+        if lowered.promises and not self._program.promises:  # else the system has their observers
             self.judge = GuaranteeJudge(
                 self._program, lowered.promises, self.machine, self.choices, lowered.readings
             )
         #: Makes a guide that is tried before the system's own.
         self.advise: Callable[[SystemChecker, Timeline], Advice | None] = lambda *_: None
-        #: Revises the report on logs that a run emits, if that may have work left.
+        #: The actions that emit the lines of an id.
+        self.id_actions = list_id_actions(job, system)
+        #: Revises the report on logs that a run emits, if an id may have work left.
         self.finish: Callable[[SystemChecker, LogReport, Timeline, Replay], LogReport] | None = None
         self.names = [lane.name for lane in lanes(system)]
 
@@ -187,11 +193,13 @@ class SystemChecker:
         """Add the verdict to a report. It is unknown if the clocks or a late start may be at fault."""
         result = self.decide(report, timeline, max_states)
         report = result.report
-        if result.run and report.conforms and self.finish:
-            checker, run = result.satisfying or (result.unmerged or self, result.run)
+        if result.satisfying and self.finish and not self.partial:
+            checker, run = result.satisfying
             with catch_stop() as caught:
                 return self.finish(checker, report, timeline, run)
             return report.retract(caught.reason)
+        if result.run:
+            return report
 
         has_failed = not report.conforms and not isinstance(report.reason, Stop)
         if has_failed and timeline.skew is not None:
@@ -255,6 +263,7 @@ class SystemChecker:
         """Add the verdict to a report. Unless it `explains`, it has no traces, reasons or assumptions."""
         self.offer_values(timeline)
         decider = self._make_decider(timeline, max_states)
+        given = report
         run = satisfying = None
         ends_early = False
         with catch_stop() as caught:
@@ -268,19 +277,22 @@ class SystemChecker:
                 outcome = decider.decide()
 
             run = outcome.run
-            if run and self._depends_on_merging(run):
-                result = self._unmerged.decide(report, timeline, max_states, explains=explains)
-                return result._replace(unmerged=self._unmerged)
-            if run:
+            needs_copies = run is not None and self._depends_on_merging(run)
+            if run and not needs_copies:
                 report = replace(report, verdict=LogVerdict.CONFORMS)
                 if explains:
-                    report = self._describe_run(report, timeline, run)
-                    if report.violations:
-                        report, satisfying = self._confirm_violations(report, timeline, max_states)
-            else:
+                    report, satisfying = self._judge_run(report, timeline, run, max_states)
+                if satisfying:
+                    checker, ended = satisfying
+                    needs_copies = checker.end_rules.drops_copies(ended)
+
+            if needs_copies:
+                result = self._unmerged.decide(given, timeline, max_states, explains=explains)
+                return result._replace(unmerged=self._unmerged)
+            if not run:
                 doubt = ""
                 if may_lack_values:
-                    doubt = _UNTRIED_VALUES
+                    doubt = _MAY_LACK_VALUES
                 elif outcome.finding is Finding.NO_RUN:
                     doubt = self._describe_cut_numbers(timeline, max_states)
                 report = self._describe_failure(
@@ -310,11 +322,17 @@ class SystemChecker:
     @cached_property
     def _unmerged(self) -> SystemChecker:
         """The same checker, for a system in which each send adds a message."""
-        return self._derive(keep_copies_apart(self._program))
+        program = keep_copies_apart(self._program)
+        return self._derive(program, lower(program))
 
-    def _derive(self, program: Program) -> SystemChecker:
-        lowered = self._source._replace(program=program, system=lower(program))
-        return SystemChecker(self.job, complete=self.complete, lowered=lowered)
+    def _derive(self, program: Program, system: y.System) -> SystemChecker:
+        lowered = self._source._replace(program=program, system=system)
+        derived = SystemChecker(
+            self.job, complete=self.complete, partial=self.partial, lowered=lowered
+        )
+        names = {self.system.actions[number].name for number in self.id_actions}
+        derived.id_actions |= {n for n, action in enumerate(system.actions) if action.name in names}
+        return derived
 
     def _make_decider(self, timeline: Timeline, max_states: int | None) -> Decider:
         can_count = not any(fault.name == "duplicate" for fault in self._program.faults)
@@ -322,39 +340,71 @@ class SystemChecker:
             self.machine,
             self.sliced,
             timeline,
-            _limit_states(timeline, max_states),
+            limit_states(timeline, max_states),
             can_count=can_count,
             complete=self.complete,
         )
+
+    def _judge_run(
+        self, report: LogReport, timeline: Timeline, run: Replay, max_states: int | None
+    ) -> tuple[LogReport, tuple[SystemChecker, Replay] | None]:
+        """Judge the properties, given a matching run. If the logs pass, return a run that shows it."""
+        report = self._describe_run(report, timeline, run)
+        if report.violations:
+            report, observed = self._confirm_violations(report, timeline, max_states)
+        else:
+            observed = self.observe(run)
+        if observed is None:
+            return report, None
+
+        checker, run = observed
+        report, ended = judge_end(checker, report, timeline, run, max_states)
+        return report, ended and (checker, ended)
 
     def _describe_run(self, report: LogReport, timeline: Timeline, run: Replay) -> LogReport:
         """Add to the report on a conforming run the properties that it violates, and its steps."""
         report = self.describe_steps(report, run.steps, timeline.ends)
         with overtime():
             violations = [
-                _draw_violation(self.machine, timeline, run, prop, length)
+                self.draw_violation(timeline, run, prop, length)
                 for prop, length in find_violations(self.machine, run)
             ]
             if self.judge:
                 judgement = self.judge.judge(run)
                 violations += (
-                    _draw_violation(self.judge.machine, timeline, judgement.run, prop, length)
+                    self._observed.draw_violation(timeline, judgement.run, prop, length)
                     for prop, length in judgement.violations
                 )
                 report = replace(report, unchecked=(*judgement.unchecked, *report.unchecked))
-        waivers = {stated.name: stated.waiver for stated in self._source.readings}
-        violations = [replace(found, waiver=waivers.get(found.name, "")) for found in violations]
         return replace(report, violations=tuple(violations))
+
+    def draw_violation(
+        self, timeline: Timeline, run: Replay, prop: y.Property, length: int
+    ) -> Violation:
+        """Return the violation of a property by the first `length` steps of a run."""
+        trace = take_tail(draw(self.machine, timeline, run, prop, length), _DRAWN_STEPS)
+        waivers = (
+            stated.waiver
+            for stated in self._source.readings
+            if stated.promise and prop.name in stated.promise.list_names()
+        )
+        place = _find_last_line(timeline, run, length)
+        return Violation(prop.name, place, trace, waiver=next(waivers, ""))
+
+    def explain_bound(self, violated: Container[str]) -> str:
+        """Return a doubt if a violated property only says that a bound of the spec is too low."""
+        if any(limits_calls(prop) for prop in self.system.properties if prop.name in violated):
+            return "it exceeds a bound of the spec, so raise `CALLS`"
+        return ""
 
     def _confirm_violations(
         self, report: LogReport, timeline: Timeline, max_states: int | None
     ) -> tuple[LogReport, tuple[SystemChecker, Replay] | None]:
         """Given a matching run with violations, search for one without. Return it with its checker."""
-        violated = {violation.name for violation in report.violations}
-        if any(limits_calls(prop) for prop in self.system.properties if prop.name in violated):
-            return replace(report, doubt="it exceeds a bound of the spec, so raise `CALLS`"), None
+        if doubt := self.explain_bound({violation.name for violation in report.violations}):
+            return replace(report, doubt=doubt), None
 
-        with catch_stop() as caught, enforce(_AVOIDING_SECONDS):
+        with catch_stop() as caught, enforce(SEARCH_SECONDS):
             checker = self._observed
             run, doubt = checker.find_satisfying_run(timeline, max_states)
             if run and checker._depends_on_merging(run):
@@ -366,33 +416,49 @@ class SystemChecker:
             return checker.describe_steps(satisfied, run.steps, timeline.ends), (checker, run)
         return replace(report, doubt=caught.reason), None
 
-    def is_satisfying(self, run: Replay) -> bool:
-        """Return whether a run is known to violate no property and no guarantee."""
+    def observe(self, run: Replay) -> tuple[SystemChecker, Replay] | None:
+        """Return a run with the observers of the guarantees, and its checker, if they hold on it."""
+        if self.judge is None:
+            return self, run
+        judgement = self.judge.judge(run)
+        if judgement.violations or judgement.unchecked:
+            return None
+        self._observed.choices.copy_offers(self.choices)
+        return self._observed, judgement.run
+
+    def is_satisfying(self, run: Replay, max_states: int) -> bool:
+        """Return whether a run of a system with all observers is known to end without a violation."""
         if any(find_violations(self.machine, run)):
             return False
-        judgement = self.judge and self.judge.judge(run)
-        return not (judgement and (judgement.violations or judgement.unchecked))
+        ended = EndSearch(self.end_rules, max_states).continue_run(run)
+        return ended is not None and not self.has_undecided_history(ended)
+
+    def has_undecided_history(self, run: Replay) -> bool:
+        """Return whether an observer has given up on a run."""
+        values = self.machine.decode(run.states[-1])
+        return any(values[observer.variable] == UNDECIDED for observer in self.system.observers)
+
+    @cached_property
+    def end_rules(self) -> EndRules:
+        """The rules for an end with which the logs pass."""
+        return EndRules(self.machine, self.choices, self.id_actions, is_final=not self.partial)
 
     @cached_property
     def _observed(self) -> SystemChecker:
         """The same checker, for a system that has the observers of the guarantees."""
-        return self._derive(self.judge.program) if self.judge else self
+        return self._derive(self.judge.program, self.judge.system) if self.judge else self
 
     def find_satisfying_run(self, timeline: Timeline, max_states: int | None) -> Avoidance:
         """Search for a matching run that violates no property of this system."""
-        max_states = _limit_states(timeline, max_states)
+        max_states = limit_states(timeline, max_states)
         self.offer_values(timeline)
         found = avoid_violations(self.machine, timeline, max_states)
         if not found.run and not self.choices.is_exact:
             if not self.choices.can_offer_all:
-                return Avoidance(doubt=_TOO_MANY_VALUES)
+                return Avoidance(doubt=UNTRIED_VALUES)
             self.choices.offer_all()
             found = avoid_violations(self.machine, timeline, max_states)
-        if found.run is None:
-            return found
-
-        values = self.machine.decode(found.run.states[-1])
-        if any(values[observer.variable] == UNDECIDED for observer in self.system.observers):
+        if found.run and self.has_undecided_history(found.run):
             return Avoidance(doubt=TOO_HARD)
         return found
 
@@ -562,17 +628,6 @@ class SystemChecker:
                 Tag(None, lane, first.event, CULPRIT),
             ),
         )
-
-
-def _limit_states(timeline: Timeline, max_states: int | None) -> int:
-    return max_states or BASE_STATES + STATES_PER_EVENT * sum(timeline.ends)
-
-
-def _draw_violation(
-    machine: PythonMachine, timeline: Timeline, run: Replay, prop: y.Property, length: int
-) -> Violation:
-    trace = take_tail(draw(machine, timeline, run, prop, length), _DRAWN_STEPS)
-    return Violation(prop.name, _find_last_line(timeline, run, length), trace)
 
 
 def _find_goal(timeline: Timeline, fronts: Positions, line: Entry) -> Positions:

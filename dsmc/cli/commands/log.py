@@ -85,12 +85,12 @@ def log() -> None:
 @click.option(
     "--complete",
     is_flag=True,
-    help="The logs cover the whole run of every node, and show every crash.",
+    help="The logs cover the whole run of every node up to its rest, and show every crash.",
 )
 @click.option(
     "--partial",
     is_flag=True,
-    help="The system was still at work when the logs ended, so accept unfinished ids.",
+    help="The system was still at work when the logs ended, so accept unfinished work.",
 )
 @max_states("check")
 @MAX_TIME

@@ -52,9 +52,10 @@ CHARGED = {"node": "Bank", "event": "charged"}
 @pytest.fixture
 def check_log(spec, tmp_path):
     def check(text, lines, verdict="conforms", **options):
+        """Without options the logs are partial, since the sagas here never end."""
         log = tmp_path / "run.jsonl"
         log.write_text("".join(json.dumps(line) + "\n" for line in lines))
-        report = dsmc.check_logs(spec(text), log, **options)
+        report = dsmc.check_logs(spec(text), log, **(options or {"partial": True}))
         assert report.verdict == verdict, str(report)
         return report
 
@@ -87,7 +88,7 @@ def test_a_guarantee_is_judged_on_the_matching_run(check_log):
 def test_a_violated_guarantee_fails_the_check(run_dsmc, spec, tmp_path):
     log = tmp_path / "run.jsonl"
     log.write_text(f"{json.dumps(CHARGED)}\n" * 2)
-    result = run_dsmc("log", "check", spec(CHARGES), str(log), "--json")
+    result = run_dsmc("log", "check", spec(CHARGES), str(log), "--json", "--partial")
     (report,) = json.loads(result.stdout)
     assert result.exit_code == 1
     assert [violation["name"] for violation in report["violations"]] == ["all_or_compensated"]
@@ -125,7 +126,7 @@ def test_each_property_of_whole_runs_is_named(check_log):
         "no_deadlock",
         "all_or_compensated_at_rest",
     }
-    assert "not checked: rests, some_day" in str(report)
+    assert "not checked: some_day, because" in str(report)
 
 
 @pytest.mark.parametrize("text", [SYMBOLS, NUMBERS], ids=["symbols", "numbers"])
@@ -246,7 +247,7 @@ def test_a_guarantee_that_judges_nothing_is_unknown(check_log):
 @pytest.mark.parametrize("text", [SYMBOLS, "network fifo\n" + SYMBOLS], ids=["alone", "together"])
 def test_an_unfinished_id_is_unknown_unless_the_logs_are_partial(check_log, text):
     lines = list(log_orders(2))[:-1]
-    assert "unfinished" in check_log(text, lines, "unknown").reason
+    assert "unfinished" in check_log(text, lines, "unknown", partial=False).reason
     assert check_log(text, lines, partial=True).passes
 
 
@@ -370,7 +371,7 @@ role Shop {
 
 
 @pytest.mark.parametrize("stages", [("1", "2"), ("2", "1")])
-@pytest.mark.parametrize("options", [{}, {"complete": True}])
+@pytest.mark.parametrize("options", [{"complete": False}, {"complete": True}])
 def test_the_run_that_finishes_an_id_must_satisfy_the_properties(check_log, stages, options):
     text = SHIPMENTS % stages
     lines = [{"node": "Shop", "event": "placed", "order": "a"}, {"node": "Shop", "event": "alive"}]

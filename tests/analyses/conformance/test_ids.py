@@ -133,19 +133,19 @@ def test_a_lost_order_fails_complete_logs_whose_ids_are_checked_together(check, 
     assert report.reason.endswith("2 never finishes, unless a fault lost it")
 
 
-def test_complete_logs_state_the_assumption_if_the_joint_system_never_stops(check):
+def test_endless_unlogged_work_hides_no_lost_order(check):
     text = SHOP.replace("paid += o;", "paid := {o};")
     text = text.replace("on Charge", "var odd: bool\ntimeout tick { odd := not odd }\non Charge")
     report = check(text, "Shop ordered 1 5", complete=True)
-    assert "assumed: no id has work left; that is undecided" in str(report)
+    assert "Bank has yet to emit charged(" in str(report)
+    assert not report.passes
 
 
 @pytest.mark.parametrize("write", ["paid += o;", "paid := {o};"], ids=["alone", "together"])
-def test_complete_logs_may_end_with_the_line_of_an_order_in_progress(check, write):
+def test_the_order_of_the_last_line_must_finish_too(check, write):
     text = SHOP.replace("Order[1]", "Order[2]").replace("paid += o;", write)
     report = check(text, f"{orders(1)}, Shop ordered 2 5", complete=True)
-    assert report.conforms
-    assert "2 was in progress, and not lost" in str(report)
+    assert report.verdict == "diverges"
 
 
 def test_complete_logs_need_no_optional_action(check):

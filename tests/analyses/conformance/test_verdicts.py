@@ -20,7 +20,7 @@ M1, M2, M3 = "849fe4f32167ab51", "bac7efc361f1457e", "eccff28ed7ae2d11"
 @functools.cache
 def compile_etcd():
     (job,) = dsmc.load(ROOT / "specs/etcd_election.dsm", dsmc.Overrides(("TERMS=1000",)))
-    return LogChecker(job)
+    return LogChecker(job, partial=True)
 
 
 def check_etcd(folder, edited="", edit=None, skew=1):

@@ -91,9 +91,10 @@ def test_a_record_that_can_be_enumerated_shows_the_work_left(spec, condition):
 
 
 @pytest.mark.parametrize("guard", ["when", "when done.len < 2 and"], ids=["alone", "together"])
-def test_work_that_needs_an_untried_value_is_an_assumption(spec, guard):
+def test_work_that_needs_an_untried_value_is_unknown(spec, guard):
     report = check(spec, SHIPPING.replace("6000", "1000000000").replace("when", guard), UNSHIPPED)
-    assert any("untried value" in one for one in report.assumptions)
+    assert report.verdict == "unknown"
+    assert "too many values to try" in report.reason
 
 
 def test_numbers_that_are_no_ids_share_one_lowering(spec, monkeypatch):

@@ -2,24 +2,19 @@
 
 from __future__ import annotations
 
+import functools
 import math
 import re
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from functools import partial
 from itertools import islice
 from typing import NamedTuple, cast
 
 from dsmc.analyses.conformance.gaps import MissingLine, find_lost_batches, find_lost_lines
 from dsmc.analyses.conformance.ids.beginning import Beginning, add_start_lines
-from dsmc.analyses.conformance.ids.finishing import (
-    assume_copies_need_no_work,
-    assume_in_progress,
-    assume_values_suffice,
-    finish_together,
-)
+from dsmc.analyses.conformance.ids.finishing import finish_together
 from dsmc.analyses.conformance.ids.guiding import guide_by_id, guide_one_id
-from dsmc.analyses.conformance.ids.judging import ScriptJudge
+from dsmc.analyses.conformance.ids.judging import EndJudge, ScriptJudge
 from dsmc.analyses.conformance.ids.merging import Merger
 from dsmc.analyses.conformance.ids.ownership import Ownership
 from dsmc.analyses.conformance.ids.resizing import IdType, resize
@@ -28,6 +23,7 @@ from dsmc.analyses.conformance.ids.splitting import COMMON, Split, widen
 from dsmc.analyses.conformance.late import ADVICE, LATE, find_late_nodes
 from dsmc.analyses.conformance.raw import get_action_number
 from dsmc.analyses.conformance.reading import Entry, Logs
+from dsmc.analyses.conformance.replay import restore_messages
 from dsmc.analyses.conformance.report import (
     IdCounts,
     LogReport,
@@ -35,9 +31,9 @@ from dsmc.analyses.conformance.report import (
     UncheckedProperty,
     Violation,
 )
+from dsmc.analyses.conformance.search import STATES_PER_EVENT
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import (
-    STATES_PER_EVENT,
     Result,
     SystemChecker,
     blame_clocks,
@@ -67,6 +63,10 @@ _CLUSTER = 8
 
 _NEEDS_COPIES = "fits only if identical messages are kept apart; give `duplicate` a budget"
 _NOT_CONFIRMED = "an id violates it in the run of all ids, but not in a run of its lines alone"
+_NO_JOINT_END = (
+    "can end well alone, but not as it is in the run of all ids; that may need more faults than"
+    " the spec allows, or a budget for `duplicate`"
+)
 
 
 class IdChecker:
@@ -83,17 +83,21 @@ class IdChecker:
         is_owned: Mapping[str, bool],
         *,
         complete: bool,
+        partial: bool,
     ) -> None:
         self.declaration = id_type
         self._job = job
         single = resize(job, id_type, 1)
-        lowered = lower_for_logs(unchosen(single), complete=complete, omitted=omitted)
-        self.single = SystemChecker(single, complete=complete, lowered=lowered)
+        lowered = lower_for_logs(
+            unchosen(single), complete=complete, partial=partial, omitted=omitted
+        )
+        self.single = SystemChecker(single, complete=complete, partial=partial, lowered=lowered)
         self.single.advise = guide_one_id
         self._groups: dict[int, SystemChecker] = {}
         self.lowered = self.single.lowered
         self.type = cast("t.Role | t.Symbols", id_type.find(self.single.system))
         self.ownership = Ownership(self.single.system, self.type, is_owned)
+        self.single.id_actions = self.ownership.actions
         #: What the logs are read for, and the type of its ids.
         self.system, self.wide = widen(self.single.system, self.type)
 
@@ -121,9 +125,13 @@ class IdChecker:
         """Return the checker of the whole system with `size` ids."""
         if size not in self._groups:
             job = resize(self._job, self.declaration, size)
-            self._groups[size] = SystemChecker(job, complete=self.single.complete)
-            self._groups[size].advise = partial(guide_by_id, lambda: self.single, self.type.name)
-            self._groups[size].finish = partial(finish_together, self._job)
+            self._groups[size] = SystemChecker(
+                job, complete=self.single.complete, partial=self.single.partial
+            )
+            self._groups[size].advise = functools.partial(
+                guide_by_id, lambda: self.single, self.type.name
+            )
+            self._groups[size].finish = functools.partial(finish_together, self._job)
         return self._groups[size]
 
     @cached_property
@@ -240,6 +248,8 @@ class _Check:
 
         if report.conforms:
             return self._blame_unfinished(report) if self._single.complete else report
+        if report.unexplained and report.unexplained[0].is_missing:
+            return report  # the lines fit, so the clocks are not at fault
         may_go_on = cause_of(report.reason) in (None, Cause.STATE_LIMIT)
         if self._report.skew is not None and may_go_on and self._fits_without_clocks():
             self._has_verdicts = False
@@ -261,20 +271,14 @@ class _Check:
         """Fail complete logs in which an id has work left that is not optional."""
         finisher = self._scripter.finisher
         split = self._split
-        final_line = split.whole.sort_lines()[-1]
         next_events = {}
         for id in split.ids:
             if id in self._unfinished and (
                 event := finisher.find_next(self._scripts[id].run.states[-1])
             ):
-                if split.find_last_line(id) == final_line:
-                    report = assume_in_progress(report, self._name_id(id))
-                else:
-                    next_events[id] = event
+                next_events[id] = event
         if not next_events:
-            runs = (script.run for script in self._scripts.values())
-            report = assume_copies_need_no_work(report, runs)
-            return assume_values_suffice(report, self._single)
+            return report
 
         # Prefer an id for which it can be proved that no other run finishes it.
         suspects = list(next_events)[:_MOST_SUSPECTS]
@@ -363,7 +367,7 @@ class _Check:
             report = result.report.retract(f"{self._name_id(id)} {_NEEDS_COPIES}")
             self._failures[id] = _Failure(math.inf, [id], result._replace(report=report))
             return None
-        run = run or result.run
+        run = restore_messages(self._single.machine, run or result.run)
         run = self._scripter.finish(run, timeline, starts=None, omitted=set())
         return Script(run, self._split.select_lines(id), is_whole=True)
 
@@ -496,9 +500,11 @@ class _Check:
         assumptions = (*self._list_assumptions(), *report.assumptions)
         report = replace(report, assumptions=assumptions)
         report = self._judge_properties(report, merger.judge.violating)
+        if not report.violations:
+            report = self._judge_ends(report, merger)
         ids = sorted(self._split.ids)
         is_small = max(len(ids), self._spec.declared) <= _CLUSTER
-        if is_small and report.explain_open_properties() and not self._skipped:
+        if is_small and report.conforms and report.explain_open_properties() and not self._skipped:
             # The runs of single ids do not decide the properties, but that of all ids may.
             together = self._check_as_declared(ids)
             if together.conforms:
@@ -507,6 +513,7 @@ class _Check:
                     violations=together.violations,
                     doubt=together.doubt,
                     unchecked=together.unchecked,
+                    unfinished=together.unfinished,
                 )
         return report
 
@@ -622,6 +629,45 @@ class _Check:
             doubt=doubts[0] if doubts and all(doubts) else "",
             unchecked=(*unchecked.values(), *report.unchecked),
         )
+
+    def _judge_ends(self, report: LogReport, merger: Merger) -> LogReport:
+        """Judge what follows the last line of each id. An id without an end is checked again in full."""
+        single = self._single
+        # Unless the logs are complete, one unfinished id already keeps them from passing as final ones.
+        is_final = single.complete or not (single.partial or self._unfinished)
+        judge = EndJudge(single, self._split, self._max_states, is_final=is_final)
+        failing = set()
+        for ids, state in merger.list_ends():
+            if not judge.can_end_merged(ids[0], state):
+                failing.update(ids)
+            else:
+                scripts = ((id, self._scripts[id].run) for id in ids)
+                failing.update(id for id, run in scripts if not judge.can_end_script(id, run))
+        suspects = [id for id in self._scripts if id in failing][:_MOST_SUSPECTS]
+        if not suspects:
+            return report
+
+        reports = {}
+        for id in suspects:
+            alone = reports[id] = self._describe_group([id])
+            if alone.fails and not alone.doubt:
+                return self._adopt_end(report, id, alone)
+        open_ids = (id for id in suspects if not reports[id].passes or reports[id].unfinished)
+        id = next(open_ids, suspects[0])
+        return self._adopt_end(report, id, reports[id])
+
+    def _adopt_end(self, report: LogReport, id: int, alone: LogReport) -> LogReport:
+        """Add to the report on all ids why one of them has no end, given the report on it `alone`."""
+        if not alone.conforms:
+            return alone
+        name = "the lines without an id" if id == COMMON else self._name_id(id)
+        if alone.violations:
+            named = () if id == COMMON else (name,)
+            violations = tuple(replace(violation, ids=named) for violation in alone.violations)
+            return replace(report, violations=violations, doubt=alone.doubt)
+        if alone.unfinished:
+            return replace(report, unfinished=f"for {name}, {alone.unfinished}")
+        return replace(report, doubt=alone.doubt or f"{name} {_NO_JOINT_END}")
 
     def _confirm_violation(self, name: str, ids: list[int]) -> tuple[Violation | None, str]:
         """Return the violation of the first id that has no satisfying run alone, and any doubt of that.

@@ -51,24 +51,33 @@ class _TwoIds(NamedTuple):
     id_type: t.Type
 
 
-def choose_checker(job: Job, *, complete: bool) -> tuple[IdChecker | SystemChecker, list[Refusal]]:
+def choose_checker(
+    job: Job, *, complete: bool, partial: bool
+) -> tuple[IdChecker | SystemChecker, list[Refusal]]:
     """Return the checker for the first type whose ids are independent.
 
     If there is none, return the checker of the whole spec, and why each type was rejected.
     """
-    lower_as_written = functools.cache(lambda: lower_for_logs(unchosen(job), complete=complete))
+    lower_as_written = functools.cache(
+        lambda: lower_for_logs(unchosen(job), complete=complete, partial=partial)
+    )
     refusals = []
     for candidate in list_id_types(job):
-        outcome = _try_type(job, candidate, lower_as_written, complete=complete)
+        outcome = _try_type(job, candidate, lower_as_written, complete=complete, partial=partial)
         if isinstance(outcome, IdChecker):
             return outcome, []
         if outcome is not None:
             refusals.append(outcome)
-    return _compile_together(job, lower_as_written(), complete=complete), refusals
+    return _compile_together(job, lower_as_written(), complete=complete, partial=partial), refusals
 
 
 def _try_type(
-    job: Job, candidate: IdType, lower_as_written: Callable[[], Lowered], *, complete: bool
+    job: Job,
+    candidate: IdType,
+    lower_as_written: Callable[[], Lowered],
+    *,
+    complete: bool,
+    partial: bool,
 ) -> IdChecker | Refusal | None:
     """Return a checker if a type's values are independent ids, or why not. None means they are no ids."""
     is_role = isinstance(candidate.declaration, ast.Role)
@@ -107,7 +116,8 @@ def _try_type(
     for promise in program.promises:
         if not concerns_each_id(promise, find_history(program, promise), sharing):
             omitted.add(promise.property)
-    return IdChecker(job, candidate, omitted, sharing.classify_variables(), complete=complete)
+    is_owned = sharing.classify_variables()
+    return IdChecker(job, candidate, omitted, is_owned, complete=complete, partial=partial)
 
 
 def _is_indexed_by_id(system: System, sharing: Sharing) -> bool:
@@ -120,9 +130,11 @@ def _is_indexed_by_id(system: System, sharing: Sharing) -> bool:
     return False
 
 
-def _compile_together(job: Job, lowered: Lowered, *, complete: bool) -> SystemChecker:
+def _compile_together(
+    job: Job, lowered: Lowered, *, complete: bool, partial: bool
+) -> SystemChecker:
     """Return the checker of the spec as written. Its first symbols that look like ids guide the search."""
-    checker = SystemChecker(job, complete=complete, lowered=lowered)
+    checker = SystemChecker(job, complete=complete, partial=partial, lowered=lowered)
     checker.finish = functools.partial(finish_together, job)
     symbols = [
         candidate

@@ -3,24 +3,21 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.explain import show_event
+from dsmc.analyses.conformance.end_verdicts import cite_missing_line
 from dsmc.analyses.conformance.gaps import make_line
 from dsmc.analyses.conformance.ids.resizing import list_id_fields
-from dsmc.analyses.conformance.moves import Moves, Point, find_plain_bags
+from dsmc.analyses.conformance.moves import Moves, Point, find_plain_bags, is_loss
 from dsmc.analyses.conformance.raw import (
     RawMark,
-    find_emitter,
     get_action_number,
-    get_kind,
-    get_marks,
     list_all_emits,
 )
 from dsmc.analyses.conformance.reading import Entry
-from dsmc.analyses.conformance.replay import Replay, list_steps, replay, restore_end, without_bags
-from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained
+from dsmc.analyses.conformance.replay import Replay, list_steps, replay, without_bags
+from dsmc.analyses.conformance.report import LogReport, LogVerdict
 from dsmc.analyses.conformance.search import Search
 from dsmc.analyses.conformance.timeline import Timeline
 from dsmc.analyses.conformance.whole import SystemChecker
@@ -32,7 +29,7 @@ from dsmc.ir.faults import Trait, list_faults
 from dsmc.ir.show import show
 from dsmc.ir.system import Kind, System
 
-#: After this many steps, an id is taken to go on forever.
+#: A walk has at most this many steps. An id that still emits in their second half goes on forever.
 _STEPS_LEFT = 300
 #: The limit of states for the proof that an id cannot have finished.
 _MOST_STATES = 5000
@@ -54,8 +51,6 @@ class Finisher:
         self._machine = checker.machine
         self._id_actions = id_actions
         self._is_work = is_work
-        #: The states from which the run did not stop.
-        self.endless: set[State] = set()
         self._origins = [action.origin for action in checker.system.actions]
         self._bags = find_plain_bags(self._machine)
         self._next: dict[tuple[State, bool], RawMark | None] = {}
@@ -85,8 +80,9 @@ class Finisher:
         """Take random steps of some actions until none is enabled, and return the first work event."""
         rng = random.Random(0)  # noqa: S311
         first_event = None
+        is_endless = False
         state = start
-        for _ in range(_STEPS_LEFT):
+        for count in range(_STEPS_LEFT):
             poll()
             steps = [step for n in numbers for step in list_steps(self._machine, n, state)]
             if not steps:
@@ -95,17 +91,23 @@ class Finisher:
             # Receiving first keeps retries from filling the network.
             handlers = [step for step in steps if self._origins[get_action_number(step)].receives]
             number, _, marks, state = rng.choice(handlers or steps)
-            if first_event is None and number in self._id_actions:
-                first_event = next(filter(self._is_work, list_all_emits(marks)), None)
-        self.endless.add(start)
-        return None
+            event = next(filter(self._is_work, list_all_emits(marks)), None)
+            if event and number in self._id_actions:
+                first_event = first_event or event
+                is_endless = count > _STEPS_LEFT // 2
+        return None if is_endless else first_event
 
     def cannot_finish(self, timeline: Timeline) -> bool:
         """Prove that every run which emits exactly these lines has work left, whatever its faults."""
         search = self.search_end(timeline)
         return search.is_exhausted and not search.moves.error and self._checker.choices.is_exact
 
-    def search_end(self, timeline: Timeline, like: Replay | None = None) -> Search:
+    def search_end(
+        self,
+        timeline: Timeline,
+        like: Replay | None = None,
+        is_wanted: Callable[[Point], bool] = lambda _: True,
+    ) -> Search:
         """Search for a run without work left, and with no more faults than the run that it is `like`."""
         faults = {n for n, origin in enumerate(self._origins) if origin.kind is Kind.FAULT}
         max_faults = sum(get_action_number(step) in faults for step in like.steps) if like else None
@@ -113,7 +115,7 @@ class Finisher:
         def accepts(last: Point) -> bool:
             if max_faults and last.count_steps(faults) > max_faults:
                 return False
-            return not self.find_next(last.state)
+            return not self.find_next(last.state) and is_wanted(last)
 
         self._checker.offer_values(timeline)
         moves = Moves(
@@ -131,42 +133,13 @@ class Finisher:
         self, report: LogReport, id: str, last: Entry, mark: RawMark, *, is_proved: bool
     ) -> LogReport:
         """Return the report on complete logs in which the event `mark` should follow an id's last line."""
-        line = make_line(mark, last, time=None)
-        event = show_event(self._checker.system, line.event, line.values)
-        why = f"this is the last line of {id}, although the logs are complete"
-        name = self._checker.names[find_emitter(mark)]
-        missing = Unexplained(last.file, last.line, name, event, last.text, (why,), is_missing=True)
+        if report.violations and not report.doubt and not is_proved:
+            return report  # the logs fail anyway
+        missing = cite_missing_line(self._checker, mark, last, id)
         report = replace(report, unexplained=(missing,), assumptions=(), unexercised=())
         if is_proved:
             return replace(report, verdict=LogVerdict.DIVERGES)
         return report.retract(f"{id} never finishes, unless a fault lost it")
-
-
-def assume_in_progress(report: LogReport, id: str) -> LogReport:
-    """Excuse the work left of the id of the very last line. Nothing shows that the system went on."""
-    assumed = f"{id} was in progress, and not lost, when the logs ended with its line"
-    return replace(report, assumptions=(*report.assumptions, assumed))
-
-
-def assume_values_suffice(report: LogReport, checker: SystemChecker) -> LogReport:
-    """State the doubt if the work left of an id could need a wide value that was not tried."""
-    actions = zip(checker.system.actions, checker.lowered.actions, strict=True)
-    is_narrowed = any(
-        action != written for action, written in actions if action.origin.kind.is_work
-    )
-    if checker.choices.is_exact or not is_narrowed:
-        return report
-    assumed = "no id has work left that needs an untried value of a wide choice"
-    return replace(report, assumptions=(*report.assumptions, assumed))
-
-
-def assume_copies_need_no_work(report: LogReport, runs: Iterable[Replay]) -> LogReport:
-    """State the doubt if a run has merged identical messages, and so lacks the work that each would cause."""
-    marks = (mark for run in runs for step in run.steps for mark in get_marks(step))
-    if not any(get_kind(mark) == "merge" for mark in marks):
-        return report
-    assumed = "no id has work left for a further copy of a message; to check that, give `duplicate` a budget"
-    return replace(report, assumptions=(*report.assumptions, assumed))
 
 
 class _LoggedId(NamedTuple):
@@ -177,7 +150,7 @@ class _LoggedId(NamedTuple):
 
 
 class _WorkFilter:
-    """Decides which further events are work for the logged ids, and notes the events that it excuses."""
+    """Decides which further events are work for the logged ids."""
 
     def __init__(
         self, system: System, id_fields: Mapping[tuple[str, str], str], lines: Sequence[Entry]
@@ -185,22 +158,16 @@ class _WorkFilter:
         self._id_fields = id_fields
         self._fields = {event.name: event.fields for event in system.events}
         self._final_line = lines[-1]
-        self.last_lines = {id: line for line in lines for id in self._list_ids(line)}
-        #: Whether a line or a further event names no id.
-        self.has_anonymous = any(not id.name for id in self.last_lines)
-        #: The id of the very last line, if it has work left.
-        self.in_progress = ""
+        self._last_lines = {id: line for line in lines for id in self._list_ids(line)}
 
     def is_work(self, emit: RawMark) -> bool:
-        """Is the event for logged ids, and not only for those of the very last line?"""
+        """Is the event for logged ids?"""
         ids = self.list_emitted_ids(emit)
-        if not ids:
-            self.has_anonymous = True
-            return False
-        if all(self.last_lines.get(id) is self._final_line for id in ids):
-            self.in_progress = ids[0].name
-            return False
-        return all(id in self.last_lines for id in ids)
+        return bool(ids) and all(map(self.find_last_line, ids))
+
+    def find_last_line(self, id: _LoggedId) -> Entry | None:
+        """Return the last line of an id, or else the last that leaves its id open and so may be one."""
+        return self._last_lines.get(id) or self._last_lines.get(id._replace(name=""))
 
     def list_emitted_ids(self, emit: RawMark) -> list[_LoggedId]:
         return self._list_ids(make_line(emit, self._final_line, time=None))
@@ -217,36 +184,36 @@ class _WorkFilter:
 def finish_together(
     job: Job, checker: SystemChecker, report: LogReport, timeline: Timeline, run: Replay
 ) -> LogReport:
-    """Report an id that has work left, if the ids were checked together. Complete logs then fail."""
+    """Report an id that has work left at the end of a satisfying run of all ids. Complete logs then fail."""
     id_fields = list_id_fields(job)
     if not id_fields:
         return report
     work = _WorkFilter(checker.system, id_fields, timeline.sort_lines())
     finisher = Finisher(checker, range(len(checker.system.actions)), work.is_work)
+    run = _omit_last_losses(checker.system, run)
+    event = finisher.find_next(run.states[-1])
+    if event is None:
+        return report
 
-    end = restore_end(checker.machine, run)
-    if event := finisher.find_next(end):
-        # This run has work left, but another one with the same lines may not.
-        other_end = finisher.search_end(timeline, like=run).found
-        if other_end and not report.violations:
-            other_run = replay(checker.machine, timeline, other_end)
-            if other_run is None or not checker.is_satisfying(other_run):
-                other_end = None  # one and the same run must finish and satisfy the properties
-        if other_end is None:
-            id = work.list_emitted_ids(event)[0]
-            if not checker.complete:
-                return replace(report, unfinished=id.name)
-            is_proved = finisher.cannot_finish(timeline)
-            return finisher.blame(report, id.name, work.last_lines[id], event, is_proved=is_proved)
-        end = other_end.state
+    def is_satisfying(last: Point) -> bool:
+        other = replay(checker.machine, timeline, last)
+        return other is not None and checker.is_satisfying(other, _MOST_STATES)
 
+    # This run has work left, but another one with the same lines may not.
+    if finisher.search_end(timeline, like=run, is_wanted=is_satisfying).found:
+        return report
+    id = work.list_emitted_ids(event)[0]
     if not checker.complete:
-        return replace(report, unfinished=work.in_progress)
-    if work.in_progress:
-        report = assume_in_progress(report, work.in_progress)
-    if end in finisher.endless or work.has_anonymous:
-        why = "some events name no id" if work.has_anonymous else "the spec goes on after the logs"
-        assumed = f"no id has work left; that is undecided, because {why}"
-        return replace(report, assumptions=(*report.assumptions, assumed))
-    report = assume_copies_need_no_work(report, [run])
-    return assume_values_suffice(report, checker)
+        return replace(report, unfinished=f"{id.name} is unfinished")
+    last_line = work.find_last_line(id)
+    assert last_line is not None
+    is_proved = finisher.cannot_finish(timeline)
+    return finisher.blame(report, id.name, last_line, event, is_proved=is_proved)
+
+
+def _omit_last_losses(system: System, run: Replay) -> Replay:
+    """Cut a run before the first loss after its last line. A lost message finishes no id."""
+    for length in range(run.positions.index(run.positions[-1]), len(run.steps)):
+        if is_loss(system.actions[get_action_number(run.steps[length])]):
+            return Replay(run.states[: length + 1], run.positions[: length + 1], run.steps[:length])
+    return run

@@ -14,8 +14,8 @@ from dsmc.ir import types as t
 from dsmc.ir.history import History, Promise
 from dsmc.ir.ops import Op
 
-#: The guarantees of a broadcast whose safety part looks at one message at a time.
-_OF_EACH_MESSAGE = ("no_creation", "no_duplication", "exactly_once")
+#: The guarantees of a broadcast that look at one message at a time.
+_OF_EACH_MESSAGE = ("no_creation", "no_duplication", "exactly_once", "reliable", "uniform")
 #: The guarantees that hold for a key-value store if they hold for each key.
 _OF_EACH_KEY = ("linearizable", "strict_linearizable")
 

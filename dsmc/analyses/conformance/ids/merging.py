@@ -155,6 +155,14 @@ class Merger:
             tried.clear()
         return None
 
+    def list_ends(self) -> list[tuple[list[int], State]]:
+        """Return each state in which the merged run leaves some ids, with those ids."""
+        ends = [(ids, self._combine(own_part)) for own_part, ids in self._retired.items()]
+        for actor in self._active.values():
+            if actor.id != COMMON or len(self._scripts) == 1:
+                ends.append(([actor.id], self._combine(actor.state)))
+        return ends
+
     def _unblock(self, lanes: Sequence[int]) -> bool:
         """Try harder to emit the next line of any lane. Returns whether that succeeds."""
         if any(self._emit(lane, insists=True) for lane in lanes):

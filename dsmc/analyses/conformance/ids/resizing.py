@@ -11,6 +11,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.rewriting import replace_nodes
 from dsmc.frontend.typecheck.traffic import children, inside
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
@@ -103,6 +104,24 @@ def list_id_fields(job: Job) -> dict[tuple[str, str], str]:
         for field in node.fields
         if field.type.span.text in titles
     }
+
+
+def list_id_actions(job: Job, system: System) -> set[int]:
+    """Return the numbers of the actions that emit an event with an id other than a node."""
+    declared = {event for event, _ in list_id_fields(job)}
+    events = set()
+    for event in system.events:
+        _, _, unqualified = event.name.rpartition(".")
+        has_symbol = any(isinstance(field, t.Symbols) for _, field in event.fields)
+        if has_symbol or unqualified in declared:
+            events.add(event.name)
+
+    numbers = set()
+    for number, action in enumerate(system.actions):
+        marks = (mark for mark in s.walk(action.body) if isinstance(mark, s.Mark))
+        if any(mark.kind == s.EMIT and mark.text in events for mark in marks):
+            numbers.add(number)
+    return numbers
 
 
 def find_total_use(job: Job, id_type: IdType) -> Node | None:

@@ -133,8 +133,10 @@ class Sharing:
                 raise self._blame_variable(variable.name)
 
     def concerns_each_id(self, prop: y.Property) -> bool:
-        """Is it an invariant or transition property that says the same of each id, or nothing of any?"""
-        if not isinstance(prop, y.Invariant | y.Transition) or prop.refines:
+        """Is it a condition on states or steps that says the same of each id, or nothing of any?"""
+        if not isinstance(prop, y.Invariant | y.Transition | y.Quiescent) or y.find_refinement(
+            prop
+        ):
             return False
         body = prop.expr
         binders: list[x.Binder] = []
