@@ -79,6 +79,9 @@ def judge_saga_in_every_order(rows, guarantee, skew, is_complete):
     if True not in results:
         return "violated"
     has_times = skew < math.inf and all("time" in row for row in rows)
+    if has_times and skew == 0:
+        recorded = sorted(rows, key=lambda row: row["time"])
+        return "holds" if accepts_saga(recorded, guarantee, is_complete) else "unknown"
     return "holds" if has_times or False not in results else "unknown"
 
 

@@ -69,6 +69,30 @@ def test_the_report_counts_the_anomalies_and_explains_the_first_of_each(check, t
     assert sorted("compensate(reserve)" in picture for picture in pictures) == [False, True]
 
 
+def test_a_saga_that_only_a_tie_saves_is_unknown(check):
+    begin, step, compensation, end = with_times(EARLY_END, 10, 10, 11, 11)
+    assert check([begin, step, compensation, end]).exit_code == 0
+    result = check([begin, step, end, compensation])
+    assert result.exit_code == 3
+    assert "events with equal times" in flatten(result.stdout)
+    assert check([begin, step, end, compensation], "--skew", "1s").exit_code == 0
+
+
+@pytest.mark.parametrize("pause", [0.02, 0], ids=["hint", "equal times"])
+def test_a_missing_compensation_needs_no_long_search(check, monkeypatch, pause):
+    steps = [(f"service {n}", "step", n) for n in range(8)]
+    undoing = [(node, "compensate", n) for node, _, n in reversed(steps) if n != 3]
+    events = [("shop", "begin", None), *steps, *undoing, ("shop", "end", False)]
+    rows = [make_row(*event, 100 + pause * number) for number, event in enumerate(events)]
+    extended = []
+    extend = sagas.SagaJudge._extend
+    monkeypatch.setattr(
+        sagas.SagaJudge, "_extend", lambda *args: extended.append(1) or extend(*args)
+    )
+    assert check(rows).exit_code == 1
+    assert len(extended) < 1000
+
+
 def test_the_shipped_recording():
     recording = read_events(SHIPPED)
     verdict = decide(recording, "all_or_compensated", steps=["reserve", "charge", "ship"])

@@ -16,7 +16,7 @@ from dsmc.histories.events.commits import CommitJudge
 from dsmc.histories.events.findings import Anomaly, EventFinding, explain, name_ids
 from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_defaults
 from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome, translate_event
-from dsmc.histories.events.notes import list_notes, suggest_skew
+from dsmc.histories.events.notes import HINT_STATES, list_notes, suggest_skew
 from dsmc.histories.events.readings import check_excuses, select_readings
 from dsmc.histories.events.sagas import SagaJudge
 from dsmc.histories.fitting import normalise
@@ -143,7 +143,8 @@ class RecordedEvents:
             unfinished = [id for id, status in statuses.items() if status.is_unfinished]
             violating = [id for id, status in statuses.items() if status.anomaly]
             if violating and any(event.time is not None for event in self.recording.iterate_all()):
-                notes += suggest_skew(make_judge, guarantee, self._assumptions, violating)
+                make_hasty = functools.partial(make_judge, max_states=HINT_STATES)
+                notes += suggest_skew(make_hasty, guarantee, self._assumptions, violating)
 
             found = list(anomalies.values())
             doubts = dict(undecided)
@@ -169,10 +170,16 @@ class RecordedEvents:
             is_broadcast = self.recording.subject is Subject.BROADCAST
             yield map(translate_event, self._groups.prepare(id).order if is_broadcast else events)
 
-    def _make_judge(self, guarantee: Guarantee, budget: Budget, assumptions: Assumptions) -> Judge:
+    def _make_judge(
+        self,
+        guarantee: Guarantee,
+        budget: Budget,
+        assumptions: Assumptions,
+        max_states: int | None = None,
+    ) -> Judge:
         match self.recording.subject:
             case Subject.SAGA:
-                return SagaJudge(self.recording, guarantee, assumptions, budget)
+                return SagaJudge(self.recording, guarantee, assumptions, budget, max_states)
             case Subject.COMMIT:
                 return CommitJudge(self.recording, guarantee, assumptions)
             case _ if assumptions is self._assumptions:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 
 from dsmc.base.frozen import replace
-from dsmc.base.limits import polled
+from dsmc.base.limits import enforce, polled
 from dsmc.histories.budget import LIMITS
 from dsmc.histories.declarations import Subject
 from dsmc.histories.declarations.events import NO_BLOCKING
@@ -18,6 +18,9 @@ from dsmc.histories.model import Value
 
 #: The skews that a report suggests, in seconds, the largest first.
 _SMALL_SKEWS = {"1s": 1.0, "100ms": 0.1, "10ms": 0.01, "1ms": 0.001}
+#: The budget of that hint: its seconds, and the states for the orders of each saga.
+_HINT_SECONDS = 5.0
+HINT_STATES = 1000
 
 
 def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> list[str]:
@@ -88,7 +91,7 @@ def suggest_skew(
     """Return a note on the faulty ids that would hold if the clocks differed a little more."""
     notes = []
     excused_count = 0
-    with suppress(*LIMITS):  # a hint must not cost the verdict
+    with suppress(*LIMITS), enforce(_HINT_SECONDS):  # a hint must not cost the verdict
         for text, skew in _SMALL_SKEWS.items():
             if skew <= assumptions.skew:
                 break

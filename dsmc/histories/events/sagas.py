@@ -3,6 +3,9 @@
 Example: `end(false)` at 10.50 and `compensate` at 10.52 on another node are a missing compensation.
 With a skew of 100 ms they may have happened the other way round, so the saga holds.
 
+The *recorded order* is that of the times, and of the lines where times are equal. It is tried first, and
+mostly decides. If it is bad, and only swapping events with equal times helps, the verdict is unknown.
+
 If a time is missing, or a node's clock goes back, the clocks vouch for no order. One good order then
 proves nothing, and the saga holds only if all orders are good.
 """
@@ -10,6 +13,7 @@ proves nothing, and the saga holds only if all orders are good.
 from __future__ import annotations
 
 from collections.abc import Hashable, Iterator, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from typing import NamedTuple
 
@@ -26,10 +30,16 @@ from dsmc.histories.observing.sagas import SagaEffects
 
 #: The search of one saga gives up after this many states beyond those of a single order.
 MAX_STATES = 50_000
+#: The states after which it first tries whether a single step shows a violation.
+_FIRST_STATES = 300
 _CACHED_STEPS = 100_000
 _ORDER_MATTERS = (
     "the verdict depends on the order of events at different nodes, and the times that would tell it"
     " are missing, ignored or go backwards"
+)
+_NEEDS_TIE = (
+    "it holds only if events with equal times happened in another order than their lines;"
+    " if they may have, give --skew"
 )
 _MAY_SKIP_STEP = "it succeeds without a step that another saga has; name the steps with --steps"
 _ADVICE = {
@@ -62,15 +72,21 @@ class _Prefix(NamedTuple):
 
 
 class _TooManyOrdersError(Exception):
-    """The search of a saga has reached `MAX_STATES`."""
+    """The search of a saga has reached its limit of states."""
 
 
 class SagaJudge:
     """Checks `all_or_compensated` or `exactly_once`. See `Judge`."""
 
     def __init__(
-        self, recording: Events, guarantee: Guarantee, assumptions: Assumptions, budget: Budget
+        self,
+        recording: Events,
+        guarantee: Guarantee,
+        assumptions: Assumptions,
+        budget: Budget,
+        max_states: int | None = None,
     ) -> None:
+        self._max_states = max_states or MAX_STATES
         self._sagas = recording.by_id
         self._skew = assumptions.skew
         self._declared = frozenset(assumptions.steps)
@@ -97,14 +113,20 @@ class SagaJudge:
     def judge(self, id: Value) -> Outcome:
         """See `Judge`."""
         events = list(map(self._name_needed_steps, self._sagas[id]))
-        try:
-            outcome = self._judge_events(id, events)
-        except _TooManyOrdersError:
-            limit = f"the limit of {MAX_STATES:,} states for the orders of one saga was reached"
-            return self._find_faulty_step(id, events) or Outcome(doubt=limit)
-        if not outcome.breach and _may_skip_step(events, self._steps):
+        outcome = self._judge_cheapest_first(id, events)
+        if not outcome.breach and not outcome.doubt and _may_skip_step(events, self._steps):
             return outcome._replace(doubt=_MAY_SKIP_STEP)
         return outcome
+
+    def _judge_cheapest_first(self, id: Value, events: Sequence[Event]) -> Outcome:
+        """A short search comes before the test of single steps, because it explains with all events."""
+        with suppress(_TooManyOrdersError):
+            return self._judge_events(id, events, min(_FIRST_STATES, self._max_states))
+        with suppress(_TooManyOrdersError):
+            faulty = self._find_faulty_step(id, events)
+            return faulty or self._judge_events(id, events, self._max_states)
+        limit = f"the limit of {self._max_states:,} states for the orders of one saga was reached"
+        return Outcome(doubt=limit)
 
     def _name_needed_steps(self, event: Event) -> Event:
         """As in a spec, a success that names no steps needs all the declared ones."""
@@ -118,10 +140,14 @@ class SagaJudge:
             [event for event in events if event.method not in FAILURES], self._skew
         )
 
-    def _judge_events(self, id: Value, events: Sequence[Event]) -> Outcome:
+    def _judge_events(self, id: Value, events: Sequence[Event], max_states: int) -> Outcome:
         schedule = self._schedule(events)
+        recorded = self._replay(id, schedule.events)
+        if schedule.is_forced or (schedule.has_reliable_times and not recorded.breach):
+            return recorded
+
         good = bad = None
-        for prefix in self._explore(schedule):
+        for prefix in self._explore(schedule, max_states):
             if prefix.state is not VIOLATED:
                 good = good or prefix
             elif bad is None or prefix.length > bad.length:
@@ -135,9 +161,11 @@ class SagaJudge:
         if good and bad and not schedule.has_reliable_times:
             # The omission stays, because it is the same in all good orders.
             return outcome._replace(doubt=_ORDER_MATTERS)
+        if good and recorded.breach and self._skew == 0:
+            return outcome._replace(doubt=_NEEDS_TIE)
         return outcome
 
-    def _explore(self, schedule: Schedule) -> Iterator[_Prefix]:
+    def _explore(self, schedule: Schedule, max_states: int) -> Iterator[_Prefix]:
         """Yield whole orders that the observer accepts, and prefixes that it rejects, depth first."""
         size = len(schedule.events)
         stack = [_Prefix(schedule.list_first(), self._observer.initial)]
@@ -149,7 +177,7 @@ class SagaJudge:
             elif (prefix.heads, prefix.state) not in seen:
                 seen.add((prefix.heads, prefix.state))
                 self._budget.spend()
-                if len(seen) > size + MAX_STATES:
+                if len(seen) > size + max_states:
                     raise _TooManyOrdersError
                 stack += self._extend(prefix, schedule)
 
@@ -171,10 +199,13 @@ class SagaJudge:
         for event in order:
             poll()
             observed = translate_saga_event(id, event.method, event.value)
-            if breach := observer.find_breach(state, observed):
+            following = observer.step(state, observed)
+            if following is VIOLATED:
+                breach = observer.find_breach(state, observed)
+                assert breach is not None
                 advice = _ADVICE.get(breach.name, "")
                 return Outcome(breach, order=order, culprit=event, advice=advice)
-            state = observer.step(state, observed)
+            state = following
         omission = observer.find_omission(state) if isinstance(observer, SagaEffects) else None
         return Outcome(omission=omission, order=order)
 
@@ -184,10 +215,13 @@ class SagaJudge:
             # An extract would no longer show that a clock goes back.
             events = [event._replace(time=None) for event in events]
         ends = [event for event in events if isinstance(event.value, bool)]
-        for step in dict.fromkeys(event.value for event in events if event.method == "step"):
-            own = [event for event in polled(events) if event.value == step]
+        by_step: dict[Value, list[Event]] = {e.value: [] for e in events if e.method == "step"}
+        for event in polled(events):
+            if event.value in by_step:
+                by_step[event.value].append(event)
+        for own in by_step.values():
             try:
-                outcome = self._judge_events(id, sorted([*own, *ends]))
+                outcome = self._judge_events(id, sorted([*own, *ends]), self._max_states)
             except _TooManyOrdersError:
                 continue
             if outcome.breach:

@@ -26,6 +26,14 @@ class Schedule(NamedTuple):
     successors: tuple[int, ...]
     has_reliable_times: bool
 
+    @property
+    def is_forced(self) -> bool:
+        """Whether the events can only have happened in the order in which they are listed."""
+        later = range(1, len(self.events))
+        return all(
+            self.successors[index - 1] == index or self.needs[index] == index for index in later
+        )
+
     def list_first(self) -> tuple[int, ...]:
         """Return the index of each node's first event."""
         return tuple(sorted(set(range(len(self.events))).difference(self.successors)))
