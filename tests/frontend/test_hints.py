@@ -66,6 +66,8 @@ CASES = [
     edit(step("x +=\n    broadcast Ack to R"), "nothing follows `+=`", "+=", "+= 1"),
     edit(step("x := x -\n    x := 2"), "nothing follows `-`", "x -", "x - 1"),
     edit(step("x -=\n    skip"), "nothing follows `-=`", "-=", "-= 1"),
+    edit(step("x := ; broadcast Ack to R"), "nothing follows `:=`", ":= ;", ":= 1;"),
+    edit(step("x := 1 + ; x := 2"), "nothing follows `+`", "+ ;", "+ 1;"),
     edit("invariant p { x == 1 or }", "nothing follows `or`", "or }", "or true }"),
     edit(
         "ltl l { x == 0 leads to x == 1 }",

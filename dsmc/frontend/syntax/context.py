@@ -99,18 +99,18 @@ def _is_in_role(tokens: list[Token], at: int) -> bool:
 def explain_unfinished(
     lark: Lark, tokens: list[Token], at: int, source: Source
 ) -> Diagnostic | None:
-    """Return the error of a line that ends in an operator, if an operand there repairs what follows."""
+    """Return the error of a statement that ends in an operator, if an operand there repairs what follows."""
     kinds = [*(token.type for token in tokens), END]
     for i in range(at, find_start(tokens, at), -1):
         last = tokens[i - 1]
-        ends_block = kinds[i] in ("_RBRACE", END)
-        ends_line = ends_block or tokens[i].line != last.line
+        is_closed = kinds[i] in ("_SEP", "_RBRACE", END)
+        ends_line = is_closed or tokens[i].line != last.line
         if last.type in OPERATORS and ends_line:
-            operand = ["NAME"] if ends_block else ["NAME", "_SEP"]
+            operand = ["NAME"] if is_closed else ["NAME", "_SEP"]
             repaired = [*kinds[:i], *operand, *kinds[i : at + 2]]  # to one token past the error
             if _accepts(lark, repaired):
                 span = Span(source, last.start_pos or 0, last.end_pos or 0)
-                label = "" if ends_block else "so the next line is read as its continuation"
+                label = "" if is_closed else "so the next line is read as its continuation"
                 help = "add the missing right-hand side"
                 return Diagnostic("D102", f"nothing follows `{last}`", span, label, help)
     return None

@@ -225,7 +225,9 @@ class Layout:
 
     def _ended_before(self, token: Token, following: str) -> Iterator[Token]:
         newline, self._pending = self._pending, None
-        if newline is not None and self._ends(token, following):
+        # Only a line break continues an expression, so `x := ; y` does not assign `y`.
+        lacks_operand = newline == ";" and self._previous in OPERATORS
+        if newline is not None and (self._ends(token, following) or lacks_operand):
             self._previous = "_SEP"
             yield Token.new_borrow_pos("_SEP", "\n", newline)
 

@@ -95,18 +95,32 @@ def domain(
     return POISON
 
 
-def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -> x.Expr | None:
+def _find_type(scope: Scope, written: ast.Expr, env: Env) -> Type | None:
+    """Return the type that a domain spells, or None if it is a value. In a tuple, a range is a type too."""
     match written:
         case ast.GenericType():
-            of = types.resolve(scope, written)
+            return types.resolve(scope, written)
         case ast.Name(ident):
             found = names.find_type(scope, ident, env)
-            if found is None:
-                return None
-            names.warn_of_hidden_variable(scope, ident, env)
-            of = found
-        case _:
-            return None
+            if found is not None:
+                names.warn_of_hidden_variable(scope, ident, env)
+            return found
+        case ast.TupleValue(items):
+            parts = []
+            for item in items:
+                is_range = isinstance(item, ast.Interval)
+                part = types.resolve(scope, item) if is_range else _find_type(scope, item, env)
+                if part is None or isinstance(part, t.Unknown):
+                    return part
+                parts.append(part)
+            return t.Tuple(tuple(parts))
+    return None
+
+
+def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -> x.Expr | None:
+    of = _find_type(scope, written, env)
+    if of is None:
+        return None
     if isinstance(of, t.Unknown):
         return POISON
     values = t.size(of)
