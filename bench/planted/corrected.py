@@ -26,6 +26,7 @@ CORRECTED_CONDITIONS = (
 _UNSEEN = "histories/test_unseen_events.py"
 _COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
 _CALL_WAITS = "frontend/test_call_waits.py::test_"
+_SYNCHRONOUS = "frontend/test_synchronous_crashes.py::test_"
 _PLAIN = "frontend/test_crash_points.py::test_the_verdict_is_that_of_the_plain_meaning"
 _POINTS, _FAIL = "frontend.lower.faults.crash_points", "frontend.lower.faults.fail"
 _NEXT_STEP = (
@@ -288,7 +289,7 @@ CORRECTED = {
     ),
     "0.13.0: the rest of an interrupted step gets no reply": Fault(
         f"{_PLAIN}[granted_call]",
-        Skip("frontend.lower.faults.tried", "Tried.needs_replies", "False"),
+        Skip("frontend.lower.faults.tried", "Tried._needs_handlers", "False"),
     ),
     "0.13.0: an outage in a synchronous handler interrupts nothing else": Fault(
         f"{_PLAIN}[outage_sync]",
@@ -310,6 +311,28 @@ CORRECTED = {
     "0.13.0: a node that an outage stops early never crashes": Fault(
         "frontend/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
         Edit("frontend.lower.faults.crash", "(*rejoin, *resets,", "(*resets,"),
+    ),
+    "0.14.0: a step that no handler accepts runs up to a crash": Fault(
+        f"{_SYNCHRONOUS}a_disabled_step_does_not_begin[guard]",
+        Skip("frontend.lower.faults.blocking", "Blocking._is_accepted"),
+    ),
+    "0.14.0: a crash in a reply skips the condition that disables its step": Fault(
+        f"{_SYNCHRONOUS}a_disabled_step_does_not_begin[crash in the reply]",
+        Skip("frontend.lower.faults.tried", "Tried.tries_inner_crashes", "False"),
+    ),
+    "0.14.0: a crash in a synchronous handler splits an atomic block": Fault(
+        f"{_SYNCHRONOUS}a_peer_crashes_during_an_atomic_block_only_alone",
+        Skip("frontend.lower.network.synchronous", "Synchronous._spare_atomic_senders", "()"),
+    ),
+    "0.14.0: an interrupted broadcast is tried in another order": Fault(
+        f"{_SYNCHRONOUS}an_enabled_step_can_be_interrupted[other order]",
+        Edit(
+            "frontend.lower.faults.tried", "(*self.stop(), *rewind, trial)", "(*self.stop(), trial)"
+        ),
+    ),
+    "0.14.0: an opening match takes a step": Fault(
+        "frontend/test_control_points.py::test_a_thread_begins_in_its_arm_of_an_opening_match[loop]",
+        Edit("frontend.lower.flow.build", "if not self._is_fixed_test(first):", "if True:"),
     ),
     "0.14.0: the condition of an outage hides runs": Fault(
         "frontend/test_staggered_outages.py::test_a_condition_needs_a_single_moment",

@@ -155,3 +155,8 @@ def name_initial_choice(variable: str) -> str:
 def name_component_fault(fault: str, instance: str) -> str:
     """Return the name of the action in which a fault strikes a component instance."""
     return f"{instance}.{own(fault)}"
+
+
+def name_trial_flag(role: str) -> str:
+    """Return the variable that is true while the rest of an interrupted step of a role is only tried."""
+    return f"{role}.{own('stopped')}"

@@ -5,6 +5,8 @@ from __future__ import annotations
 import pytest
 
 from tests.support.common import words
+from tests.support.meaning.compare import compare
+from tests.support.meaning.sample import open_text
 
 pytestmark = pytest.mark.verdicts
 
@@ -230,3 +232,47 @@ def test_a_fault_does_not_enable_an_action(checked, fairness, fault):
     text = f"""role A {{ var x: bool; {fairness} action a {{ call: x := true; require false }} }}
     invariant ready {{ A.1.x or enabled(A.a) }}"""
     assert words(checked(text, fault))["ready"] == "violated"
+
+
+OPENING = """enum Kind {{ leader, follower }}
+role W[2] {{
+  var go: bool = false
+  stable led: bool = false
+  proc serve(kind: Kind) {{
+    match kind {{
+      leader => {{ leading: await go; led := true }}
+      follower => {{ following: await go }}
+    }}
+  }}
+  action release when not go {{ go := true }}
+  {process}
+}}
+faults {{ restart W.1 at most 1 }}
+invariant parked {{ forall w in W where w.up and not w.go: {parked} }}
+"""
+KIND = "if self == W.1 then leader else follower"
+IN_OWN_ARM = "w.at(leading) == (w == W.1) and w.at(following) == (w == W.2)"
+
+
+@pytest.mark.parametrize(
+    ("process", "parked"),
+    [
+        (f"process {{ serve({KIND}) }}", IN_OWN_ARM),
+        (f"process {{ loop {{ serve({KIND}) }} }}", IN_OWN_ARM),
+        (
+            f"process {{ match ({KIND}) {{ leader => {{ serve(leader) }} else => {{}} }}; serve(follower) }}",
+            IN_OWN_ARM,
+        ),
+        (
+            "process i[2] { serve(if i == 0 then leader else follower) }",
+            "w.at(leading) and w.at(following)",
+        ),
+    ],
+    ids=["procedure", "loop", "empty arm", "threads"],
+)
+def test_a_thread_begins_in_its_arm_of_an_opening_match(checked, process, parked):
+    text = OPENING.format(process=process, parked=parked)
+    assert words(checked(text))["parked"] == "holds"
+    with open_text(text) as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, str(outcome)

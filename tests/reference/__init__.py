@@ -27,11 +27,10 @@ It raises `TooLarge` where dsmc abstracts from unbounded growth: channels that r
 the logs of clients or transactions that never end. It ignores `expect` lines and search settings, and
 checks no stricter readings.
 
-It differs from dsmc in six known ways: a run of `serve` that is certain to throw still handles its call;
+It differs from dsmc in four known ways: a run of `serve` that is certain to throw still handles its call;
 `m.get(k)` does not narrow its key; an operation that ends at the very start of a process is a range error
-of the initialisation; a collection that was never stored with a declared type takes its order from its
-elements, as if it were a literal; a step that blocks at a synchronous send cannot run partially before a
-crash; and a node cannot crash in a handler that its own synchronous send has set off.
+of the initialisation; and a collection that was never stored with a declared type takes its order from its
+elements, as if it were a literal.
 """
 
 from collections import Counter

@@ -258,7 +258,7 @@ def list_stop_events(node, kind):
 def stop(run, node, kind, has_hook=True, tears=False):
     """Return the runs in which a node goes down, as the last part of a step."""
     hooks = node.group.list_hooks("crash") if has_hook else []
-    inner = processes.Run(run.spec, run.state, node).fork(callers=(node,))
+    inner = processes.Run(run.spec, run.state, node).fork(atomic_callers=(node,))
     runs = []
     for hooked in roles.run_hooks(inner, hooks):
         events = list_stop_events(node, kind)
@@ -310,8 +310,8 @@ def interrupt(cut, is_exposed):
         try:
             if clause.kind != "outage":
                 yield from crash(clause, cut, cut.node)
-            elif all(caller.group is not cut.node.group for caller in cut.callers):
-                yield from interrupt_others(clause, cut, {cut.node})
+            elif all(caller.group is not cut.node.group for caller in cut.atomic_callers):
+                yield from interrupt_others(clause, cut, {cut.node, *cut.callers})
                 yield from stop_early(clause, cut, is_exposed)
         except RangeError:
             yield Step(None, FAULT)
@@ -329,8 +329,9 @@ def stop_early(clause, cut, is_exposed):
         can_begin = is_exposed and len(clause.list_struck(node.group)) > 1
         state = clause.strike(state, node) if can_begin else None
     if state:
-        state = state._replace(early=state.early | {(clause, node)})
-        state = state.change(node, status="down", threads=(None,) * len(state.of(node).threads))
+        for one in {node, *cut.callers}.intersection(clause.list_struck(node.group)):
+            state = state._replace(early=state.early | {(clause, one)})
+            state = state.change(one, status="down", threads=(None,) * len(state.of(one).threads))
         later = (*cut.later, list_stop_events(node, "outage"))
         yield from make_steps([cut.fork(state=state, kind=FAULT, later=later)])
 

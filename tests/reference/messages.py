@@ -31,31 +31,64 @@ MOST_NESTED_SENDS = 12
 
 @STATEMENTS(ast.Send)
 def run_send(run, node, context):
-    return send(run, evaluate(node.message, context), as_node(evaluate(node.to, context)))
+    message, receiver = evaluate(node.message, context), as_node(evaluate(node.to, context))
+    return sort_out_crashes(run, send(run, message, receiver))
 
 
 @STATEMENTS(ast.Reply)
 def run_reply(run, node, context):
     if SENDER not in context.locals:
         raise Unsupported("`reply` without a message")
-    return send(run, evaluate(node.message, context), context.locals[SENDER])
+    return sort_out_crashes(run, send(run, evaluate(node.message, context), context.locals[SENDER]))
 
 
 @STATEMENTS(ast.Broadcast)
 def run_broadcast(run, node, context):
     message, receivers = evaluate(node.message, context), as_nodes(evaluate(node.to, context))
 
+    def send_unless_down(before, receiver):
+        has_crashed = run.node in list_crashed(run, before)
+        return [before] if has_crashed else send(before, message, receiver)
+
     def send_to_all(nodes):
         runs = [run.fork(has_contact=True)]
         for receiver in sort(nodes):
-            runs = [after for before in runs for after in send(before, message, receiver)]
+            runs = [after for before in runs for after in send_unless_down(before, receiver)]
         return runs
 
     if run.can_be_cut:
         partial = [s for s in expressions.list_subsets(receivers) if s and s != receivers]
-        for cut in [cut for subset in partial for cut in send_to_all(subset)]:
-            run.add_cut(cut)
-    return send_to_all(receivers)
+        for cut in [cut for subset in partial for cut in send_to_all(subset) if not cut.is_held]:
+            if run.node in list_crashed(run, cut):
+                run.add_inner_crash(cut)
+            else:
+                run.add_cut(cut)
+    return sort_out_crashes(run, send_to_all(receivers))
+
+
+def list_crashed(before, after):
+    """Return the nodes that have stopped between two moments of a step."""
+    nodes = before.spec.nodes
+    return [node for node in nodes if before.state.of(node).status != after.state.of(node).status]
+
+
+def sort_out_crashes(before, runs):
+    """Return the runs in which a node goes on after a statement that may have run synchronous handlers.
+
+    Its crashes up to and during that statement count only if its step can end without a further crash.
+    """
+    undisturbed, disturbed, ended = [], [], []
+    for run in runs:
+        crashed = list_crashed(before, run)
+        if not crashed:
+            undisturbed.append(run)
+        elif run.node not in crashed:
+            disturbed.append(run.fork(cuts=(), inner_crashes=()))
+        elif not run.is_held:
+            ended.append(run)
+    for run, crash in product(undisturbed, ended):
+        run.add_inner_crash(crash)
+    return undisturbed + disturbed
 
 
 def send(run, message, receiver):
@@ -77,7 +110,7 @@ def meet(run, letter):
     """Run the receiver's code within the step that sends a synchronous message."""
     receiver = run.state.of(letter.receiver)
     if run.state.has_stopped_early(letter.receiver):
-        return []
+        return [run.fork(is_held=True)]
     if receiver.status != "up" or servers.is_cut(run, *letter[:2]):
         return [run]
     if receiver.is_paused:
@@ -86,6 +119,7 @@ def meet(run, letter):
         raise Unsupported("synchronous handlers call each other without end")
     inner = Run(run.spec, run.state, letter.receiver)
     inner.callers, inner.is_initial = (*run.callers, run.node), run.is_initial
+    inner.atomic_callers = run.atomic_callers + ((run.node,) if run.is_atomic else ())
     inner.has_contact = run.has_contact
     handled = list(handle(inner.fork(), letter))
     for thread, continuation in enumerate(receiver.threads):
@@ -104,7 +138,7 @@ def meet(run, letter):
         after.kind = FAULT if step.kind == FAULT else run.kind
         after.is_unfair |= receiver.is_slow or step.is_unfair
         runs.append(after)
-    return runs
+    return runs + [run.fork(state=one.state, is_held=True) for one in handled if one.is_held]
 
 
 # ---------------------------------------------------------------- arrivals

@@ -69,10 +69,16 @@ class Run:
         self.events = self.later = ()
         #: Copies of this run at the points where a crash may interrupt it.
         self.cuts = ()
+        #: Copies that have ended because the node crashed during one of its synchronous sends.
+        self.inner_crashes = ()
+        #: Whether it waits for a node that an outage has stopped early. Only its crashes count then.
+        self.is_held = False
         #: Whether it has had contact with other nodes, and how many effects it has had.
         self.has_contact, self.effects = False, 0
         #: The nodes whose synchronous sends this run serves, and the message that it must take.
         self.callers, self.offer = (), None
+        #: The callers that are inside an `atomic` block.
+        self.atomic_callers = ()
         #: The message in flight that the run has taken.
         self.letter = None
         self.has_acted = self.has_begun = self.has_failed = False
@@ -134,11 +140,14 @@ class Run:
 
     @property
     def can_be_cut(self):
-        is_exposed = self.node in self.spec.interruptible and self.node not in self.callers
-        return is_exposed and not self.is_initial and not self.is_atomic
+        is_exposed = self.node in self.spec.interruptible and self.node not in self.atomic_callers
+        return is_exposed and not (self.is_initial or self.is_atomic or self.is_held)
 
     def add_cut(self, run):
-        self.cuts += (run.fork(cuts=(), stack=(), locals=()),)
+        self.cuts += (run.fork(cuts=(), inner_crashes=(), stack=(), locals=()),)
+
+    def add_inner_crash(self, run):
+        self.inner_crashes += (run.fork(cuts=(), inner_crashes=(), satisfies=frozenset()),)
 
     def act(self):
         """Begin the step: control leaves the labels at which it was."""

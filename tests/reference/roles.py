@@ -352,7 +352,9 @@ def can_take(state, node, action):
 def list_outcomes(runs):
     """Yield the step of each complete run, and the steps in which a crash interrupts it."""
     for run in runs:
-        yield run.make_step()
+        if not run.is_held:
+            yield run.make_step()
+        yield from (ended.make_step() for ended in run.inner_crashes)
         for cut in () if run.is_shared else run.cuts:
             yield from faults.interrupt(cut, exposure.is_exposed(cut, run))
 

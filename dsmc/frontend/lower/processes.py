@@ -162,21 +162,38 @@ class _Lowered:
             once = s.Scoped(THREAD, redirect_returns(body, THREAD, (s.Return, s.Stop)))
             body = (s.Loop((s.Try((once,), ()),)).at(process.span),)
         self._graph: Graph = flow(body, holder, process, program)
-        self._idle = self._graph.entry if process.is_task else DONE
+        self._idle = self._graph.entries[0].point if process.is_task else DONE
         self._pace = Pace.ORDINARY
         self._spinning: dict[tuple[int, Edge], Pace] = {}
         if process.is_punctual:
             self._pace, self._spinning = Pace.PUNCTUAL, self._check_spins(program)
         names = tuple(self._graph.names())
         self._locations = t.Enum(f"{self._prefix}point", names)
-        entry = x.Lit(self._graph.entry, self._locations)
-        self.pc = self._store(PC, self._locations, Purpose.COUNTER, entry)
+        self.pc = self._store(PC, self._locations, Purpose.COUNTER, self._select_entry())
         self._stores = {
             name: self._store(written(name), of, self._graph.hidden.get(name, Purpose.DECLARED))
             for name, of in self._graph.stored.items()
         }
 
-    def _store(self, name: str, of: t.Type, purpose: Purpose, start: x.Lit | None = None) -> _Store:
+    def _select_entry(self) -> x.Expr:
+        """Return the point at which a thread begins, in terms of its node and its number."""
+        *others, last = self._graph.entries
+        selected: x.Expr = x.Lit(last.point, self._locations)
+        for entry in reversed(others):
+            point = x.Lit(entry.point, self._locations)
+            selected = x.Cond(entry.guard, point, selected, self._locations)
+        return selected
+
+    def _repeat_for_threads(self, start: x.Expr, held: t.Type) -> x.Expr:
+        """Return the map that gives each thread its initial value."""
+        if isinstance(start, x.Lit):
+            return x.Lit((start.value,) * self._process.count, held)
+        numbers = (x.Lit(number, self._threads) for number in range(self._process.count))
+        return x.Make(held, tuple(x.substitute(start, {self._process.thread: n}) for n in numbers))
+
+    def _store(
+        self, name: str, of: t.Type, purpose: Purpose, start: x.Expr | None = None
+    ) -> _Store:
         storage = Storage.LOCAL if purpose is Purpose.DECLARED else Storage.CONTROL
         full = unique(f"{self._prefix}{name}", self._names)
         start = start or default(of)
@@ -184,7 +201,7 @@ class _Lowered:
         held: t.Type = of
         if self._process.count > 1:
             held = t.Map(self._threads, of)
-            start = x.Lit((start.value,) * self._process.count, held)
+            start = self._repeat_for_threads(start, held)
             keys = (*keys, self.thread)
         variable = of_role(full, self._role, held, storage, start)
         is_hidden = purpose is Purpose.COUNTER and self._process.is_task

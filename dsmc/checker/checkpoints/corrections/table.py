@@ -1,7 +1,9 @@
 """A row for each wrong result of an earlier version, with the detector of the specs that it may affect.
 
 Any change of states or verdicts must be listed here, or a wrong proof would be reused. That includes
-changes of the library, because a resumed check uses the library text with which it began.
+changes of the library, because a resumed check uses the library text with which it began. A change of the
+lowering that only removes runs with a fault needs no row: the proofs stay right, and a run of another system
+is always searched for again (see `inherited`).
 """
 
 from __future__ import annotations
@@ -563,6 +565,16 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a proof by widening ignored an inconclusive history, or the alarm of a monitor",
         affected_guarantees.may_widen_history,
         is_in_system=False,
+    ),
+    Correction(
+        "opening-match",
+        "a `match` on the node or the thread's number took a step at the start of a process",
+        first_tests.begins_in_arm,
+    ),
+    Correction(
+        "reordered-broadcast",
+        "a crash in a synchronous broadcast was missing if its step blocked in another order of receivers",
+        affected_faults.may_reorder_broadcast,
     ),
     Correction(
         "unjudged-way-out",

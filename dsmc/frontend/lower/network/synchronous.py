@@ -2,12 +2,15 @@
 
 A send is possible only if a handler of the receiver accepts the message; the handler then runs as a
 part of the sender's step. To a node that is down, or cut off, nothing is sent.
+
+A crash may interrupt the handler, unless that would also stop a node that is inside an `atomic` block.
 """
 
 from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import between, evaluate_for_errors
+from dsmc.frontend.lower.network.trials import remove_trials
 from dsmc.frontend.lower.network.wire import (
     Handling,
     bound_names,
@@ -61,6 +64,8 @@ class Synchronous:
         kinds = {decl.kind.name for decl in messages}
         self._handlers = [st for st in program.steps if st.receive and st.receive.kind in kinds]
         self._sizes: dict[tuple[str, t.Type, int], int] = {}
+        #: The nodes that wait inside an `atomic` block for the handler that is being inlined.
+        self._atomic_senders: tuple[x.Expr, ...] = ()
 
     def send(
         self, decl: MessageDecl, fields: tuple[x.Expr, ...], sender: x.Expr, to: x.Expr,
@@ -69,9 +74,13 @@ class Synchronous:
         """See `Wire`."""
         if not self._depth:
             self._limit = self._choose_limit(decl.kind.name, to.type)
+        outer_senders = self._atomic_senders
+        if handling.is_atomic:
+            self._atomic_senders += (sender,)
         self._depth += 1
         handled: s.Block = (self._any_handler(decl, fields, sender, to, handling),)
         self._depth -= 1
+        self._atomic_senders = outer_senders
         if self._program.marks_handlers:
             handled = (s.Mark(s.HANDLES, ()), *handled, s.Mark(s.HANDLED, ()))
         passes = conj(self._program.delivery, self._program.awake)
@@ -97,11 +106,14 @@ class Synchronous:
         )
 
     def _estimate_size(self, kind: str, to: t.Type, depth: int) -> int:
-        """The statements of all handlers in the chains of up to `depth` messages."""
+        """The statements of all handlers in the chains of up to `depth` messages.
+
+        Trials are left out. They inline no crashes, so they are smaller than the sends beside them.
+        """
         if depth == 0:
             return 0
         if (kind, to, depth) not in self._sizes:
-            bodies = [step.body for step in self._handlers if _takes(step, kind, to)]
+            bodies = [remove_trials(step.body) for step in self._handlers if takes(step, kind, to)]
             own = sum(_OVERHEAD + len(list(s.walk(body))) for body in bodies)
             sends = (send for body in bodies for send in list_sends(body, self._program))
             inner = sum(self._estimate_size(*send, depth - 1) for send in sends)
@@ -113,7 +125,9 @@ class Synchronous:
         handling: Handling,
     ) -> s.Statement:  # fmt: skip
         """One of the handlers that accept a message; without one the step is not possible."""
-        steps = [st for st in self._handlers if _takes(st, decl.kind.name, to.type)]
+        steps = [st for st in self._handlers if takes(st, decl.kind.name, to.type)]
+        if handling.is_trial:
+            steps = [step for step in steps if not step.origin.whole]
         if not steps:
             return s.Require(x.FALSE)
         if self._depth > self._limit:
@@ -135,13 +149,28 @@ class Synchronous:
         step = _with_names_of_its_own(step, suffix)
         assert step.receive is not None
         me, *others = step.params
-        own = (s.Require(is_node_of(to, me.type)), s.Let(me.name, narrowed(to, me.type)))
+        own: s.Block = (s.Require(is_node_of(to, me.type)), s.Let(me.name, narrowed(to, me.type)))
+        if step.origin.is_interrupted:
+            own += self._spare_atomic_senders(step, x.Local(me.name, me.type))
         fits = matches(step.receive, fields, narrowed(sender, step.receive.sender_type))
         lets = [s.Let(name, value) for name, value in bound_names(step.receive, fields, sender)]
         picks = [s.Pick(p.name, p.type, p.domain, p.where) for p in others]
         scope = f"handler{suffix}"
         run = s.Scoped(scope, redirect_exits(handling.handling(step.body), scope))
         return (*own, s.Require(fits), *lets, *picks, s.Require(guarded(step, fields)), run)
+
+    def _spare_atomic_senders(self, interrupted: Step, receiver: x.Expr) -> s.Block:
+        """Return the conditions under which the crash of a receiver ends no `atomic` block halfway."""
+        conditions = []
+        for sender in self._atomic_senders:
+            if not can_be(sender.type, receiver.type):
+                continue
+            if interrupted.origin.interrupted_by == "outage":
+                is_struck = is_node_of(sender, receiver.type)
+            else:
+                is_struck = x.equal(sender, narrowed(receiver, sender.type))
+            conditions.append(s.Require(x.negation(is_struck)))
+        return tuple(conditions)
 
     def receive(self, decl: MessageDecl, step: Step) -> list[Action]:
         """See `Wire`."""
@@ -152,7 +181,8 @@ class Synchronous:
         return ()
 
 
-def _takes(step: Step, kind: str, to: t.Type) -> bool:
+def takes(step: Step, kind: str, to: t.Type) -> bool:
+    """Return whether a step receives a kind of message, on a node that may be of the type `to`."""
     fits = step.receive is not None and step.receive.kind == kind
     return fits and can_be(to, step.params[0].type)
 

@@ -82,6 +82,8 @@ faults {{ {fault} }}
 
 def write_crashing_handlers(rng):
     """A synchronous handler and its sender, either of which may crash."""
+    if rng.random() < 0.4:
+        return write_refused_sends(rng)
     before = rng.choice(("", "asked := true;", "mark := true;"))
     call = rng.choice(("send Ask to Server.1", "send Ask to Server.1", "broadcast Ask to Server"))
     again = "send Ask to Server.1;"
@@ -116,6 +118,46 @@ on Ask {rng.choice(("", "when not kept", "when not kept", "when not cached"))} {
 }}
 faults {{ {fault} }}
 invariant unconfirmed {{ not (Client.done and Server.1.kept) }}
+"""
+
+
+def write_refused_sends(rng):
+    """A step whose synchronous sends may be refused, or may lead back to a handler of its own node."""
+    receivers = rng.choice(("Server", "Server", "others"))
+    first = "Client.2" if receivers == "others" else "Server.1"
+    send = f"send Ask to {first}"
+    call = rng.choice((send, send, f"broadcast Ask to {receivers}"))
+    after = rng.choice(("", "", f"{send};", "require granted;", "require not granted;"))
+    body = f"asked := true; {call}; {after} done := true"
+    if rng.random() < 0.25:
+        body = f"atomic {{ {body} }}"
+
+    guard = rng.choice(("", "", "when not kept", "when not mark", "when mark"))
+    ending = rng.choice(("", "", "; mark := true", "; require not mark", "; require false"))
+    answer = _maybe(rng, "; reply Grant", 0.7)
+    handler = f"on Ask {guard} {{ kept := true{answer}{ending} }}"
+    kind = rng.choice(("crash", "crash", "restart", "outage"))
+    roles = "Client" if kind == "outage" else rng.choice(("Client", "Client, Server"))
+    return f"""spec refused_sends
+network synchronous
+message Ask
+message Grant
+var mark: bool = false
+role Client[{rng.choice("23") if receivers == "others" else 1}] {{
+stable asked: bool = false
+stable done: bool = false
+stable kept: bool = false
+{rng.choice(("var", "stable"))} granted: bool = false
+{rng.choice(_FAIRNESS)} run when self == Client.1 and not asked {{ {body} }}
+on Grant {_maybe(rng, "when not granted", 0.3)} {{ granted := true{_maybe(rng, "; kept := true")} }}
+{handler if receivers == "others" else ""}
+}}
+role Server[{1 if receivers == "others" else rng.choice("12")}] {{
+stable kept: bool = false
+{"" if receivers == "others" else handler}
+}}
+faults {{ {kind} {roles} at most {rng.choice("112")} }}
+invariant whole {{ Client.1.asked == Client.1.done }}
 """
 
 

@@ -12,14 +12,19 @@ from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_majority
 from dsmc.frontend.lower.backlogs import may_miss_receipts
+from dsmc.frontend.lower.network.synchronous import list_synchronous_sends
+from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.pitfalls.disks import list_overwritten
+from dsmc.frontend.pitfalls.traffic import list_routine_bodies
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import children
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.faults import LOSE_REPLY, TORN
+from dsmc.ir.faults import LOSE_REPLY, STOPPING, TORN
 from dsmc.ir.features import list_features
 from dsmc.ir.names import FIRST_ASKED, HEALS, KEEPS_LINKS
+from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, System, Temporal
 
 
@@ -67,6 +72,41 @@ def may_miss_crash_point(job: Job, system: System) -> bool:
         if any(map(_may_end_without_effect, list_nodes(job))):
             can_tell.add("Temporal")
     return has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
+
+
+def may_reorder_broadcast(job: Job, _: System) -> bool:
+    """Return whether a crash may interrupt a synchronous broadcast in a step that can block later.
+
+    To see whether that step was possible, 0.13.0 tried the remaining receivers last, and not in node order.
+    """
+    program = unchosen(job)
+    if "synchronous" not in list_features(program) or not has_fault(
+        job, "crash", "restart", "outage"
+    ):
+        return False
+    program = procs(program)
+    faults = (fault for fault in program.faults if "between steps" not in fault.flags)
+    struck = {fault.role for fault in faults if fault.name in STOPPING}
+    for code in (code for code in program.codes if code.role in struck):
+        for body in (*list_routine_bodies(code), *(hook.body for hook in code.on_restart)):
+            if _may_block_around_broadcast(body, program):
+                return True
+    return False
+
+
+def _may_block_around_broadcast(body: s.Block, program: Program) -> bool:
+    """Does code have a synchronous broadcast, and a condition after a synchronous send?"""
+    broadcasts = tuple(st for st in s.walk(body) if isinstance(st, s.Broadcast))
+    if not list_synchronous_sends(broadcasts, program):
+        return False
+    has_sent = False
+    for statement in s.walk(body):
+        if has_sent and isinstance(statement, s.Require | s.Pick):
+            return True
+        # All of a loop follows the sends of its previous iteration.
+        if isinstance(statement, s.Send | s.Broadcast | s.For | s.While):
+            has_sent |= bool(list_synchronous_sends((statement,), program))
+    return False
 
 
 def _may_end_without_effect(node: Node) -> bool:

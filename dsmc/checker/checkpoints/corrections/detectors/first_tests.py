@@ -1,7 +1,7 @@
-"""Finds the threads whose first test in a block took the wrong number of steps in releases up to 0.12.0.
+"""Finds the threads whose first test in a block took the wrong number of steps in earlier releases.
 
-An `if` with an evident outcome took none where it committed the thread, and a `match` on the node or the
-thread's number took one.
+Up to 0.12.0, an `if` with an evident outcome took none where it committed the thread, and a `match` on the
+node or the thread's number took one. At the start of a process, that `match` still did in 0.13.0.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.simplify import simplify
-from dsmc.ir.system import System
+from dsmc.ir.system import Purpose, System
 
 
 def may_miscount_first_test(job: Job, _: System) -> bool:
@@ -30,6 +30,12 @@ def may_miscount_first_test(job: Job, _: System) -> bool:
         if has_doubtful_test and (has_block or process.is_task):
             return True
     return False
+
+
+def begins_in_arm(_: Job, system: System) -> bool:
+    """Return whether the point at which a process begins depends on its node or its thread."""
+    counters = Purpose.COUNTER.select(system.variables).values()
+    return any(not isinstance(counter.start.value, x.Lit) for counter in counters)
 
 
 def _walk_steps(block: s.Block, constants: Constants) -> Iterator[s.Statement]:
