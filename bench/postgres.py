@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 import os
-import pwd
 import queue
 import shutil
 import subprocess
@@ -39,6 +38,8 @@ def _user() -> str | None:
     """PostgreSQL does not run as root: whose it is then."""
     if os.geteuid():
         return None
+    import pwd  # noqa: PLC0415 - Windows lacks it, and its tests import this module
+
     known = {entry.pw_name for entry in pwd.getpwall()}
     return "postgres" if "postgres" in known else "nobody"
 

@@ -54,6 +54,8 @@ os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in 
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
 os.environ["DSMC_CACHE"] = ""  # collection and module fixtures must not use the user's cache either
 os.environ.pop("COLUMNS", None)  # tables must not depend on the terminal that started the tests
+for name in [name for name in os.environ if name.startswith("GITHUB_")]:
+    del os.environ[name]  # nor on a job of GitHub, whose variables change the paths in reports
 # All processes of a run share their compiled C. The first one makes the folder, and others inherit it.
 if "DSMC_CODE_CACHE" not in os.environ:
     _code_cache = tempfile.TemporaryDirectory(prefix="dsmc-tests-", ignore_cleanup_errors=True)

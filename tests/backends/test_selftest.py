@@ -23,6 +23,8 @@ from tests.support.processes import lives, until
 from tests.support.toolchain import forget, isolate_toolchain
 
 pytestmark = pytest.mark.quick
+if os.name != "posix":
+    pytest.skip("needs a shell, signals and a system compiler", allow_module_level=True)
 
 COMPILER = build.compiler()[0]
 RUNTIME = build.search_text()

@@ -27,8 +27,6 @@ PLACE = Span(Source("a.dsm", "spec a"), 0, 4)
 @pytest.fixture
 def run_test(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv("GITHUB_WORKSPACE", raising=False)
-    monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
 
     def run(text):
         spec(text, "a.dsm")

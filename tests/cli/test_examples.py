@@ -77,7 +77,6 @@ def test_nothing_is_written_after_an_error(run):
 
 
 def test_the_commands_of_the_ci_page_work(run_dsmc, monkeypatch):
-    monkeypatch.delenv("GITHUB_STEP_SUMMARY", raising=False)
     for command in re.findall(r"(?m)^(?: +- (?:run: )?)?dsmc (.*)", read_page("integration")):
         if "--watch" in command:  # it runs until it is interrupted
             continue

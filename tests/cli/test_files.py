@@ -19,6 +19,7 @@ from dsmc.frontend.syntax import tables
 from dsmc.frontend.syntax.tree import make_tree
 
 pytestmark = pytest.mark.quick
+needs_modes = pytest.mark.skipif(os.name == "nt", reason="Windows has no modes")
 
 COUNTER = "spec {}\nvar x: 0..3\naction {} when x < 3 {{ x += 1 }}\ninvariant safe {{ x < 2 }}\n"
 MESSY, TIDY = b"spec s\nvar x:bool\n", b"spec s\nvar x: bool\n"
@@ -97,6 +98,7 @@ def test_itf_names_are_distinct(run):
     assert [trace["states"][1][name]["#bigint"] for name in ("A_n", "A_n_2")] == ["1", "2"]
 
 
+@needs_modes
 @pytest.mark.parametrize("link", [os.symlink, os.link])
 def test_fmt_keeps_links_and_mode(run, link):
     target = Path("m.dsm")
@@ -125,6 +127,7 @@ def test_new_keeps_a_dangling_link(run):
     assert run("new", "a").exit_code == 2
 
 
+@needs_modes
 def test_new_files_follow_the_umask():
     previous = os.umask(0o077)
     try:

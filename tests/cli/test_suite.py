@@ -31,7 +31,6 @@ model wrong { const M = 1 }
 @pytest.fixture(autouse=True)
 def file(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    monkeypatch.delenv("GITHUB_WORKSPACE", raising=False)
     monkeypatch.setenv("GITHUB_STEP_SUMMARY", "summary.md")
     path = Path("a, b&%.dsm")
     path.write_text(SPEC + MODELS)

@@ -35,7 +35,9 @@ class Machine:
     def with_variables(self, **variables: str) -> Machine:
         return replace(self, variables=self.variables | variables)
 
-    def run_python(self, *arguments: object) -> subprocess.CompletedProcess[str]:
+    def run_python(
+        self, *arguments: object, timeout: float = TIMEOUT
+    ) -> subprocess.CompletedProcess[str]:
         """Run Python in the current folder."""
         return subprocess.run(
             [*self.python, *map(str, arguments)],
@@ -44,7 +46,7 @@ class Machine:
             capture_output=True,
             encoding="utf-8",
             errors="replace",
-            timeout=TIMEOUT,
+            timeout=timeout,
             check=False,
         )
 

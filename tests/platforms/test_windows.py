@@ -21,6 +21,18 @@ from dsmc.search.native.binding import Search
 Search.begin = lambda search: search._c.dsmc_begin(None)
 entry()
 """
+#: In seconds. The quick tests take several times as long under Wine.
+QUICK_TIER_TIMEOUT = 3600
+
+
+def test_the_quick_tests_pass(windows, monkeypatch):
+    """The GitHub workflow runs them on Windows. dsmc is not installed here, so its plugin is named."""
+    monkeypatch.chdir(tools.ROOT)
+    path = f"{windows.variables['PYTHONPATH']};Z:{tools.WINDOWS_TEST_SITE}"
+    machine = windows.with_variables(PYTHONPATH=path, PYTHONUTF8="1")
+    arguments = ("-m", "pytest", "-p", "dsmc.pytest_plugin", "--tier", "quick")
+    done = machine.run_python(*arguments, timeout=QUICK_TIER_TIMEOUT)
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 def test_a_crash_in_c_is_an_internal_error(windows):

@@ -23,6 +23,8 @@ FOLDER = ROOT / "build" / "platforms"
 EMULATORS, ZIG = FOLDER / "emulators", FOLDER / "zig"
 ARM, ARM_SITE = FOLDER / "arm", FOLDER / "arm-site"
 WINDOWS, WINDOWS_SITE = FOLDER / "windows", FOLDER / "windows-site"
+#: The packages that only the tests import.
+WINDOWS_TEST_SITE = FOLDER / "windows-test-site"
 #: The version of both foreign Pythons, which is that of Debian 12.
 PYTHON = "3.11"
 
@@ -49,6 +51,7 @@ def list_parts() -> list[Part]:
         Part(ARM_SITE, _install_arm_wheels, _list_dependencies("linux", "aarch64")),
         Part(WINDOWS, _install_windows_python, [f"python={PYTHON}"]),
         Part(WINDOWS_SITE, _install_windows_wheels, _list_dependencies("win32", "AMD64")),
+        Part(WINDOWS_TEST_SITE, _install_windows_wheels, _list_windows_test_dependencies()),
         Part(ZIG, _install_wheels, ["ziglang"]),
     ]
 
@@ -88,13 +91,24 @@ def _require_host() -> None:
 
 def _list_dependencies(system: str, machine: str) -> list[str]:
     """Return dsmc's requirements on a platform. pip would evaluate their markers for the host."""
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
     variables = {"sys_platform": system, "platform_machine": machine, "python_version": PYTHON}
     needed = []
-    for requirement in map(Requirement, project["dependencies"]):
+    for requirement in map(Requirement, _read_project()["dependencies"]):
         if requirement.marker is None or requirement.marker.evaluate(variables):
             needed.append(f"{requirement.name}{requirement.specifier}")
     return needed
+
+
+def _list_windows_test_dependencies() -> list[str]:
+    """Return the requirements of the extra `dev`, except for Ray, which no quick test starts."""
+    extras = _read_project()["optional-dependencies"]
+    tools = [line for line in extras["dev"] if Requirement(line).name != "dsmc"]
+    # pytest needs colorama only on Windows, and pip evaluates that condition for the host.
+    return [*tools, *extras["explore"], *extras["lsp"], "colorama"]
+
+
+def _read_project() -> dict:
+    return tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]
 
 
 def _run(*command: str | Path, **variables: str) -> None:
