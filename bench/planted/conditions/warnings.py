@@ -42,6 +42,7 @@ _CHECKS = {
     "D880": ("liveness", "check_first_state"),
     "D883": ("broadcasts", "_check_group"),
     "D892": ("s3", "_Bucket.check_calls"),
+    "D895": ("failed_transactions", "check_failed_transactions"),
 }
 
 FAULTS = {

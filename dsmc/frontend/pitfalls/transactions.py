@@ -18,6 +18,7 @@ from dsmc.frontend.lower.flow.titles import title
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
 from dsmc.frontend.pitfalls.database_calls import mark_calls
+from dsmc.frontend.pitfalls.failed_transactions import check_failed_transactions
 from dsmc.frontend.pitfalls.late_steps import check_late_steps
 from dsmc.ir import stmt as s
 from dsmc.ir.fresh import code_of
@@ -41,6 +42,7 @@ def check_transactions(written: Program) -> Iterator[Diagnostic]:
         for analysis in analyses:
             yield from _check_instance(analysis, is_named=len(analyses) > 1)
             yield from check_late_steps(program, body, analysis)
+            yield from check_failed_transactions(body, analysis)
             for block, may_be_open in analysis.list_blocks():
                 is_deferred[block.span] = is_deferred.get(block.span, False) or may_be_open
 
