@@ -21,6 +21,7 @@ class Sense(enum.Enum):
     ROLLBACK = enum.auto()  # of the standard database
     DEFERRAL = enum.auto()  # code is put off until a transaction commits
     NOTICE = enum.auto()  # a standard component tells a client something without being asked
+    RESEND = enum.auto()  # a write to the standard store gets no answer, and starts again
 
 
 class Description(Frozen):

@@ -128,6 +128,17 @@ def test_the_reference_interpreter_agrees(name):
     assert outcome.agrees, outcome
 
 
+@pytest.mark.parametrize("consumers", [1, 2])
+def test_the_reference_interpreter_agrees_on_prefetched_items(consumers):
+    text = f"""import "std/queue.dsm"
+    use jobs: Queue<Worker, bool> {{ const PREFETCH = true; const TIMEOUTS = 0 }}
+    role Source {{ start {{ jobs.publish_ordered(0, false); jobs.publish_ordered(0, true) }} }}
+    role Worker[{consumers}] {{ var last: bool = false; on jobs.deliver(item) {{ work: last := item }} }}"""
+    with open_text(f"{text}\n{FAILURE}") as sample:
+        outcome = compare(sample)
+    assert outcome.agrees, outcome
+
+
 @pytest.mark.parametrize("value", ["false", "true"])
 def test_gap_locks_say_what_they_omit(value, checked):
     text = f"""import "std/database.dsm"

@@ -32,6 +32,7 @@ EXTREMES = {
     ("Retry", "REQUESTS"): (1, LARGEST),
     ("Retry", "RETRIES"): (0, LARGEST),
     ("Store", "COMPACTIONS"): (0, 1000),
+    ("Store", "LAST_VERSION"): (1, 4096),
     ("Store", "LEASES"): (1, 1000),
     ("Store", "STALE_READS"): (0, 1000),
     ("Store", "TTL"): (0, LARGEST),

@@ -9,7 +9,8 @@ from tests.support.meaning.sample import open_text
 from tests.support.spec_files import list_diagnostics
 
 pytestmark = pytest.mark.verdicts
-LOSES = "const UNKNOWN_OUTCOMES = 1"
+RESENDS = "const UNKNOWN_OUTCOMES = 1"
+LOSES = f"{RESENDS}; const RESENDS = false"
 CRASH = "faults { crash Writer at most 1 }"
 READER = "role Reader { process { tx.begin; let v = kv.get(1)?; tx.read(1, v); tx.commit } }"
 
@@ -86,6 +87,45 @@ CASES = {
         ),
         set(),
     ),
+    "a resent write records each execution": (
+        write_spec(
+            RESENDS,
+            write_writer(catch(f"{COUNTED}; seen := applied"), "ghost seen: 0..3 = 0"),
+            "invariant exact { (kv.values[1] == 1) == (applied > 0) }",
+            "reachable twice_before_the_answer { Writer.seen == 2 }",
+            "reachable again_after_the_answer { Writer.seen == 1 and applied == 2 }",
+            "invariant once { applied <= 1 }",
+        ),
+        {"once"},
+    ),
+    "the client learns only the result of its resend": (
+        write_spec(
+            RESENDS,
+            write_writer(
+                "var won = true\n"
+                + catch("atomic { won := kv.put_if_absent(2, n); if won { applied += 1 } }")
+                + "\nis_refused := not won",
+                "var is_refused: bool = false; var n: 1..2 = 1; action change { n := 2 }",
+            ),
+            "invariant exact { (2 in kv.values) == (applied == 1) }",
+            "reachable refused_by_itself { Writer.is_refused and applied > 0 }",
+        ),
+        set(),
+    ),
+    "a resent conditional write commits once": (
+        write_spec(
+            RESENDS, *write_transaction("atomic { if kv.put_if_value(1, 0, 1) { tx.commit } }")
+        ),
+        set(),
+    ),
+    "a resent plain write would commit twice": (
+        write_spec(
+            RESENDS,
+            write_writer(f"tx.begin; {catch(COMMIT, 'tx.unknown')}"),
+            "guarantee serializable(tx)",
+        ),
+        {"no_range_error", "no_deadlock", "serializable"},
+    ),
     "the client does not learn a late result": (
         write_spec(
             LOSES,
@@ -158,7 +198,7 @@ CASES = {
     ),
     "each thread has its own request": (
         write_spec(
-            "const UNKNOWN_OUTCOMES = 2",
+            "const UNKNOWN_OUTCOMES = 2; const RESENDS = false",
             "message Put(key: 1..2)",
             "role Api { on start { send Put(1) to Writer; send Put(2) to Writer } }",
             """role Writer { on[2] Put(key) {
@@ -254,11 +294,11 @@ def test_the_reference_interpreter_agrees(name):
 # ---------------------------------------------------------------- a store that is spelled out
 
 TWIN_HEAD = """enum Outcome { waiting, done, refused, unknown }
-ghost executed: seq<(Client, bool), 2> = []
+ghost executed: seq<(Client, bool), 4> = []
 faults { crash Client at most 1 }
 """
 WITH_STORE = """import "std/store.dsm"
-use kv: Store<1..1, Client> {{ const UNKNOWN_OUTCOMES = {budget} }}
+use kv: Store<1..1, Client> {{ const UNKNOWN_OUTCOMES = {budget}; const RESENDS = {resends} }}
 role Client[2] {{
   stable outcome: Outcome = waiting
   process {{
@@ -269,24 +309,31 @@ role Client[2] {{
     }} catch unknown_outcome {{ outcome := unknown }}
   }}
 }}"""
-WITH_SERVER = """message Ask
-message Answer(ok: bool)
+WITH_SERVER = """message Ask(attempt: 0..2)
+message Answer(attempt: 0..2, ok: bool)
 var timeouts: 0..{budget} = 0
 role Server {{
   var owner: option<Client> = none
-  on Ask from c {{
+  on Ask(attempt) from c {{
     let ok = {condition}
     if ok {{ owner := {value} }}
     executed += (c, ok)
-    reply Answer(ok)
+    reply Answer(attempt, ok)
   }}
 }}
 role Client[2] {{
   stable outcome: Outcome = waiting
   process {{
-    send Ask to Server
-    either {{ receive {{ Answer(ok) {{ outcome := if ok then done else refused }} }} }}
-    or {{ atomic {{ await timeouts < {budget}; timeouts += 1 }}; outcome := unknown }}
+    for attempt in 0..{budget} {{
+      send Ask(attempt) to Server
+      either {{
+        receive {{
+          Answer(answered, ok) when answered == attempt {{ outcome := if ok then done else refused }}
+        }}
+        stop
+      }} or {{ atomic {{ await timeouts < {budget}; timeouts += 1 }} }}
+      either {{ require {resends} }} or {{ outcome := unknown; stop }}
+    }}
   }}
 }}"""
 
@@ -300,7 +347,9 @@ def list_outcomes(text):
     }
 
 
-@pytest.mark.parametrize("budget", [0, 1, 2])
+@pytest.mark.parametrize(
+    ("budget", "resends"), [(0, "true"), (1, "true"), (1, "false"), (2, "false")]
+)
 @pytest.mark.parametrize(
     ("call", "condition", "value"),
     [
@@ -308,9 +357,10 @@ def list_outcomes(text):
         ("delete(1)", "owner != none", "none"),
     ],
 )
-def test_a_server_has_the_same_outcomes(budget, call, condition, value):
-    joined = list_outcomes(WITH_STORE.format(budget=budget, call=call))
-    served = list_outcomes(WITH_SERVER.format(budget=budget, condition=condition, value=value))
+def test_a_server_has_the_same_outcomes(budget, resends, call, condition, value):
+    client = {"budget": budget, "resends": resends}
+    joined = list_outcomes(WITH_STORE.format(**client, call=call))
+    served = list_outcomes(WITH_SERVER.format(**client, condition=condition, value=value))
     assert joined == served
     assert len(joined) > 10
 

@@ -73,15 +73,21 @@ def send(run, frame):
     return [run.enter(code.node.body, code.scope)]
 
 
-def end(run, frame, error=None):
-    """Leave the block. After an unknown outcome, its events wait with the request."""
+def end(run, frame, error=None, is_resent=False):
+    """Leave the block. If a write has no answer, its events wait with the request."""
     effect = frame.code
     run.state = transactions.recall(run.state, effect._replace(values=frame.data))
     operation = find_operation(effect.code.node, effect.code.scope, run.node.group)
-    if error is operation.scope.find("unknown_outcome") and is_write(operation):
+    if (is_resent or error is operation.scope.find("unknown_outcome")) and is_write(operation):
         key = operation.scope.instance, read("unknown_outcomes", operation, run) - 1
         run.state = run.state._replace(unanswered=run.state.unanswered | {(key, Request(effect))})
     return [run]
+
+
+def resend(run, frame):
+    """Leave the block, and let the next step send it again with the values that it has read."""
+    end(run, frame, is_resent=True)
+    return [run.push("joined", frame.code.code, frame.code.values)]
 
 
 def note_begin(run, history, session):

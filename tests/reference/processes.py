@@ -691,7 +691,7 @@ def launch_hook(run, frame):
 
 @FRAMES("jump")
 def unwind(run, jump):
-    """Leave one frame because of `break`, `return`, `throw` or `stop`."""
+    """Leave one frame because of `break`, `return`, `throw`, `stop` or the resend of a write."""
     (kind, value), frame = jump.data, run.pop()
     match frame.kind:
         case "routine":
@@ -706,6 +706,10 @@ def unwind(run, jump):
             return [run.enter(handler, frame.code.scope)]
         case "label" if kind != "throw" and frame.data.fate == "loses reply":
             return [transactions.throw(run, struck=frame.code)]
+        case "call" if kind == "resend" and not run.is_atomic:
+            return restore_locals(run, frame)  # the statement below makes its call again
+        case "sent" if kind == "resend":
+            return joined.resend(run, frame)
         case "resume" if kind == "return":
             return restore_locals(run, frame)
         case "call" | "resume" | "interrupted":

@@ -10,6 +10,7 @@ from tests.reference import (
     calls,
     databases,
     datatypes,
+    declarations,
     disks,
     expressions,
     faults,
@@ -251,6 +252,8 @@ STATEMENTS.update(
 @STATEMENTS(ast.Describe)
 def run_describe(run, node, context):
     run.emits_fault |= bool(node.word) and node.word.text == "fault"
+    if declarations.is_standard(node) and node.text == "resend for lack of an answer":
+        return [] if run.throws else [run.jump("resend")]  # `lose reply of` ends the operation
     return [run]
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from dsmc.analyses.testgen.mismatches import OperationMismatch
-from dsmc.analyses.testgen.ports import DATABASE, Phase, Port
+from dsmc.analyses.testgen.ports import DATABASE, STORE, Phase, Port
 from dsmc.analyses.testgen.probes import Probe
 from dsmc.backends.python.events import Emitted, Event
 from dsmc.ir import types as t
@@ -64,6 +64,8 @@ def read_operations(
         assert isinstance(event, Emitted)
         port = probe.port
 
+        if port == current and port.component == STORE:
+            continue  # the client's library resends a write, which the code does not notice
         if port.phase is Phase.ROLLS_BACK:
             transactions -= {port.group}
         elif port.phase is Phase.BEGINS and port.instance in played:

@@ -25,6 +25,7 @@ from dsmc.ir.traversal import map_blocks, rewrite_block
 DATABASE = components.DATABASE.source_name
 QUEUE = components.QUEUE.source_name
 REMOTE_CALL = components.REMOTE_CALL.source_name
+STORE = components.STORE.source_name
 #: The errors that have no name in a spec.
 TIMEOUT = "timeout"
 CONNECTION_LOST = "connection_lost"

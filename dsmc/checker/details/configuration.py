@@ -66,6 +66,8 @@ class Configuration(Frozen):
     majorities: tuple[MajorityNodes, ...] = ()
     #: The punctual threads: pairs of a role and the name of a process.
     punctual: tuple[tuple[str, str], ...] = ()
+    #: The handlers whose transactions cannot overlap on a node, if a guarantee judges their isolation.
+    serial_handlers: tuple[str, ...] = ()
     #: The text omits the constants of standard components that the user has not set, and what these
     #: components assume of the procedures that nothing calls.
     defaults: frozenset[str] = frozenset()
@@ -124,7 +126,7 @@ class Configuration(Frozen):
         return {name: text for name, text in parts.items() if text}
 
     def _describe_assumptions(self) -> Iterator[tuple[str, str]]:
-        """Yield a heading and a text for each group of instances that assume the same."""
+        """Yield a heading and a text for each group of instances that assume the same, and for isolation."""
         groups: dict[str, list[str]] = {}  # such as the tables of one database
         for instance, texts in self.group_assumptions().items():
             relevant = (self._omit_uncalled(instance, text) for text in texts)
@@ -132,6 +134,10 @@ class Configuration(Frozen):
         for text, instances in groups.items():
             verb = "assumes" if len(instances) == 1 else "assume"
             yield f"{', '.join(instances)} {verb}", text
+        if self.serial_handlers:
+            handlers = ", ".join(self.serial_handlers)
+            remedy = "to let transactions overlap there, write `on[2]` or `timeout[2]`, or raise `WORKERS`"
+            yield "isolation assumes", f"each node runs {handlers} once at a time ({remedy})"
 
     def _omit_uncalled(self, instance: str, assumption: str) -> str:
         """Shorten a component's assumption by its clauses about procedures that the spec never calls.
@@ -180,7 +186,9 @@ class Configuration(Frozen):
 
     def __str__(self) -> str:
         """Return a summary on one line, without the parts that are too long for a row of a table."""
-        parts = replace(self, assumptions=(), majorities=(), punctual=()).describe()
+        parts = replace(
+            self, assumptions=(), serial_handlers=(), majorities=(), punctual=()
+        ).describe()
         parts.pop("nodes", None)
         parts.pop("disk", None)
         parts.pop(UNPARTITIONED, None)
@@ -210,6 +218,11 @@ def evaluate_configuration(job: Job) -> Configuration:
             if process.is_punctual
         )
         configuration = replace(configuration, punctual=punctual)
+        if program.promises:
+            from dsmc.frontend.pitfalls.serial_handlers import list_serial_handlers
+
+            handlers = tuple(list_serial_handlers(program))
+            configuration = replace(configuration, serial_handlers=handlers)
         if any(SERVERS in fault.flags for fault in program.faults):
             nodes = find_cap_topology(program).name_nodes()
             configuration = replace(configuration, partitioned_nodes=nodes)

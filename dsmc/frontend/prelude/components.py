@@ -46,7 +46,7 @@ QUEUE = StandardComponent(
     "Queue",
     file="std/queue.dsm",
     documented="publish publish_ordered deliver ack extend items"
-    " TIMEOUTS WORKERS CAPACITY VISIBILITY MAX_VISIBILITY",
+    " TIMEOUTS WORKERS CAPACITY PREFETCH VISIBILITY MAX_VISIBILITY",
     budgets=("TIMEOUTS",),
 )
 REMOTE_CALL = StandardComponent(
@@ -64,7 +64,7 @@ STORE = StandardComponent(
     " get_versioned list_versioned put_if_version delete_if_version put_fenced delete_fenced"
     " version_of revision Version Entry Listing watch unwatch changed compacted"
     " grant renew revoke expire Lease no_lease with_ttl keep_ttl"
-    " UNKNOWN_OUTCOMES STALE_READS COMPACTIONS SNAPSHOT_LISTS CONTENT_VERSIONS"
+    " UNKNOWN_OUTCOMES RESENDS STALE_READS COMPACTIONS SNAPSHOT_LISTS CONTENT_VERSIONS"
     " VERSIONS LEASES TTL PROMPT_EXPIRY",
     budgets=("UNKNOWN_OUTCOMES", "STALE_READS", "COMPACTIONS"),
     table="values",

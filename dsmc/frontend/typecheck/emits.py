@@ -8,7 +8,7 @@ from string import Formatter
 
 from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.prelude.components import is_notice
+from dsmc.frontend.prelude.components import STORE, is_notice
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, types
@@ -120,6 +120,8 @@ def _find_sense(written: ast.Describe, verb: str) -> Sense:
         return Sense.OTHER
     if written.text == "rollback":
         return Sense.ROLLBACK
+    if source.name == STORE.source_name and verb == "resend":
+        return Sense.RESEND
     return Sense.NOTICE if is_notice(source.name, verb) else Sense.OTHER
 
 

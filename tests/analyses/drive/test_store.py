@@ -83,7 +83,7 @@ def test_results_errors_and_notifications_reach_the_code(spec):
 def test_an_operation_with_joined_events_is_called_once(spec, budget):
     path = spec(f"""import "std/store.dsm"
     use kv: Store<1..2, 1..2> {{ const UNKNOWN_OUTCOMES = {budget} }}
-    ghost saved: 0..2 = 0
+    ghost saved: 0..3 = 0
     role Writer[2] {{
       process {{
         try {{ atomic {{ kv.put(2, 2); saved += 1 }} }} catch unknown_outcome {{ kv.get(1) }}

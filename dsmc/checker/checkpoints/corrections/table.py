@@ -582,4 +582,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_guarantees.judges_rows_before_rest,
         is_in_system=False,
     ),
+    Correction(
+        "unresent-write",
+        "the client of a `Store` never resent a write that got no answer",
+        lambda job, _: enables_constant(job, "store", "UNKNOWN_OUTCOMES"),
+    ),
 )

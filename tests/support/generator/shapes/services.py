@@ -77,9 +77,10 @@ def write_joined_events(rng):
     before = rng.choice(("", "kv.put(1, 1)", "tx.write(1, 2)"))
     on_timeout = rng.choice(("tx.unknown", "skip", "tx.unknown; tx.begin", "wanted := 2"))
     versions = 5 if "version" in write else 0
+    budgets = ("0", "1", "1; const RESENDS = false")
     return f"""spec joined_events
 import "std/store.dsm"
-use kv: Store<1..1, 1..2> {{ const UNKNOWN_OUTCOMES = {rng.choice((0, 1, 1))}; const VERSIONS = {versions} }}
+use kv: Store<1..1, 1..2> {{ const UNKNOWN_OUTCOMES = {rng.choice(budgets)}; const VERSIONS = {versions} }}
 history tx: transactions<1..1, 0..2> = 0
 ghost last: option<Client> = none
 role Client[{rng.choice((1, 1, 2))}] {{

@@ -1,0 +1,121 @@
+"""A declaration from the manual's table of products finds the bugs of that product's default client."""
+
+import re
+
+import pytest
+
+from dsmc import load
+from dsmc.checker.details.configuration import evaluate_configuration
+from tests.support.common import ROOT, words
+
+pytestmark = pytest.mark.verdicts
+CLAIMANT = """role Client { var is_refused: bool = false
+  process { is_refused := not kv.put_if_absent(1, 1) } }
+invariant safe { not Client.is_refused }"""
+TWO_UPDATES = """role Source { start { jobs.publish_ordered(0, 1); jobs.publish_ordered(0, 2) } }
+role Consumer[%d] {
+  on jobs.deliver(item) { %s; applied += item }
+}
+var applied: set<Item> = {}
+var has_failed: bool = false
+invariant safe { 2 in applied implies 1 in applied }"""
+FAILS_ONCE = "if not has_failed { has_failed := true; throw }"
+#: For each bug: the product, a design that has it, and the constant without which it goes unnoticed.
+BUGS = {
+    "S3 resends": ("S3", CLAIMANT, "RESENDS = false"),
+    "Redis resends": ("Redis", CLAIMANT, "RESENDS = false"),
+    "librdkafka commits early": (
+        "Kafka",
+        """role Consumer { stable is_handled: bool = false
+          on events.deliver(_, _, _) { is_handled := true } }
+        role Shop { process { await 0 in events.started[0]; events.publish(0, 1) } }
+        invariant safe { events.committed[0][0] == 1 implies Consumer.is_handled }""",
+        "COMMIT = events.after_deliver",
+    ),
+    "an item is overtaken": ("RabbitMQ", TWO_UPDATES % (1, FAILS_ONCE), "PREFETCH = false"),
+    "two consumers keep no order": ("RabbitMQ", TWO_UPDATES % (2, "skip"), "PREFETCH = false"),
+    "controller-runtime reads a cache": (
+        "Kubernetes API",
+        """role Client { var is_missing: bool = false
+          process { kv.put(1, 1); is_missing := kv.get(1) == none } }
+        invariant safe { not Client.is_missing }""",
+        "STALE_READS = 0",
+    ),
+}
+
+
+def read_declarations():
+    """Return the `use` line of each product."""
+    page = (ROOT / "docs/components.md").read_text(encoding="utf-8")
+    return dict(re.findall(r"(?m)^\| ([^|]+) \| `(use [^`]+)`", page))
+
+
+def write_spec(declaration, design):
+    component = re.search(r": (\w+)<", declaration)[1]
+    file = "rpc" if component == "RemoteCall" else component.lower()
+    types = "\n".join(f"type {name} = 1..2" for name in ("Key", "Value", "Item"))
+    return f'import "std/{file}.dsm"\n{types}\n{declaration}\n{design}\n'
+
+
+@pytest.mark.parametrize("bug", BUGS)
+def test_the_declaration_finds_the_bug(checked, bug):
+    product, design, setting = BUGS[bug]
+    text = write_spec(read_declarations()[product], design)
+    assert words(checked(text))["safe"] == "violated"
+
+    name = setting.split()[0]
+    others = re.sub(rf"const {name} = [\w.]+;?", "", text)
+    report = checked(others.replace("> {", f"> {{ const {setting};", 1))
+    assert words(report)["safe"] == "holds"
+
+
+def test_one_consumer_that_never_fails_keeps_the_order(checked):
+    text = write_spec(read_declarations()["RabbitMQ"], TWO_UPDATES % (1, "skip"))
+    assert words(checked(text))["safe"] == "holds"
+
+
+#: The least that a spec needs to use each instance of the table.
+USERS = {
+    "db": "role Client { process { db.read(1) } }",
+    "jobs": "role Consumer { on jobs.deliver(_) { skip } }",
+    "events": "role Consumer { on events.deliver(_, _, _) { skip } }",
+    "kv": "role Client { process { kv.get(1) } }",
+    "rpc": """type Request = bool
+    type Response = bool
+    role Client { process { rpc.call(Server, true) } }
+    role Server { on rpc.serve(_, _) { return true } }""",
+}
+
+
+def test_every_declaration_compiles(lowered):
+    declarations = read_declarations()
+    assert len(declarations) == 9
+    for declaration in declarations.values():
+        instance = re.match(r"use (\w+)", declaration)[1]
+        assert lowered(write_spec(declaration, USERS[instance])).actions
+
+
+LIKES = """import "std/database.dsm"
+use db: Database<1..1, 0..2>
+init { db.rows[1] := 0 }
+message Like
+role User[2] { on start { send Like to Web } }
+role Web { %s { db.begin(); let n = db.read(1)?; db.write(1, n + 1); db.commit() } }
+%s"""
+
+
+@pytest.mark.parametrize(
+    ("code", "guarantee", "is_stated"),
+    [
+        ("on Like", "no lost_update(db)", True),
+        ("on Like", "guarantee serializable(db)", True),
+        ("on Like", "", False),
+        ("on[2] Like", "no lost_update(db)", False),
+        ("on Like { skip }; on start", "no lost_update(db)", False),
+    ],
+)
+def test_a_report_names_the_handler_that_runs_once_at_a_time(spec, code, guarantee, is_stated):
+    (job,) = load(spec(LIKES % (code, guarantee)))
+    caveats = evaluate_configuration(job).list_caveats()
+    assert any("`on Like` of Web once at a time" in caveat for caveat in caveats) == is_stated
+    assert any("once at a time" in caveat for caveat in caveats) == is_stated
