@@ -35,8 +35,8 @@ class _StoreGraph(StateGraph):
 
 
 @functools.cache
-def _build_graph(path, ttl):
-    return _StoreGraph(path, TTL=ttl)
+def _build_graph(path, ttl, resends):
+    return _StoreGraph(path, TTL=ttl, RESENDS=resends)
 
 
 def _exchange(name, node, old, new):
@@ -68,7 +68,7 @@ def _translate(event):
         yield _exchange("Client.notice", event.client, tuple(event.data), ())
 
 
-def explain_missing(run, ttl, path=CLIENTS):
+def explain_missing(run, ttl, path=CLIENTS, resends=False):
     """Return nothing if the model has the run, and otherwise the run up to what the model lacks."""
     observations = []
     lengths = []  # for each observation, the number of events up to its own
@@ -81,7 +81,7 @@ def explain_missing(run, ttl, path=CLIENTS):
         observations += made
         lengths += [length] * len(made)
 
-    matched = _build_graph(path, ttl).count_matched(observations)
+    matched = _build_graph(path, ttl, resends).count_matched(observations)
     if matched == len(observations):
         return ""
     return "\n".join(" ".join(map(str, event)) for event in run[: lengths[matched]])

@@ -16,10 +16,10 @@ from tests.servers.postgres_runs import Database
 from tests.servers.sql_programs import AIMED, generate_program
 
 
-def collect_runs(database, programs, seed, schedules):
+def collect_runs(database, programs, seed, schedules, **settings):
     """Yield the distinct runs of each program."""
     for text in programs:
-        runs = database.run_program(text, random.Random(f"{seed} {text}"), schedules)
+        runs = database.run_program(text, random.Random(f"{seed} {text}"), schedules, **settings)
         yield from {json.dumps(run): run for run in runs}.values()
 
 

@@ -40,10 +40,14 @@ _SQL = {
     "insert_if_absent": "insert into t values ({0}, {1}) on conflict do nothing",
     "delete": "delete from t where k = {0}",
 }
+_FIXED_PLANS = (
+    "set enable_seqscan = {scans}; set enable_indexscan = {indexes};"
+    "set enable_bitmapscan = off; set jit = off"
+)
 _WAITS = "select pid, array_to_string(pg_blocking_pids(pid), ' ') from pg_locks where not granted"
 
 
-def _write_sql(statement):
+def write_sql(statement):
     name, arguments = parse_statement(statement)
     words = (a if isinstance(a, int) else ", ".join(map(str, sorted(a))) for a in arguments)
     return _SQL[name].format(*words)
@@ -80,7 +84,7 @@ class Database(ExitStack):
     def connect(self):
         return self.enter_context(closing(Connection(self._folder)))
 
-    def run_program(self, text, rng, schedules):
+    def run_program(self, text, rng, schedules, *, has_default_plans=False):
         """Yield a run for each of a number of random schedules."""
         rows, clients = parse_program(text)
         self.admin.query("truncate t")
@@ -88,14 +92,18 @@ class Database(ExitStack):
             inserts = "".join(f"; insert into t values ({key}, {value})" for key, value in rows)
             self.admin.query(f"delete from t{inserts}")
             table_scans = "ser" in text.replace(",", " ").split() and rng.random() < 0.25
-            events = _Schedule(self, clients, table_scans, rng).run()
+            settings = _FIXED_PLANS.format(scans=table_scans, indexes=not table_scans)
+            if has_default_plans:
+                self.admin.query("analyze t")  # as autovacuum would
+                settings, table_scans = "reset all", True
+            events = _Schedule(self, clients, settings, rng).run()
             table = _read_rows(self.admin.query("select k, v from t"))
             yield {"rows": rows, "table_scans": table_scans, "events": events, "table": table}
 
 
 class _Schedule:
-    def __init__(self, database, clients, table_scans, rng):
-        self._database, self._table_scans, self._rng = database, table_scans, rng
+    def __init__(self, database, clients, settings, rng):
+        self._database, self._settings, self._rng = database, settings, rng
         self._connections = database.connections
         self._scripts = [Script(statements) for statements in clients]
         self._events = []
@@ -109,9 +117,8 @@ class _Schedule:
     def _configure(self, client):
         # The first timeout to expire after a deadlock has formed selects the victim.
         self._connections[client].query(
-            f"set deadlock_timeout = {self._rng.choice([1, 10, 30])}; set client_min_messages = error;"
-            f"set enable_seqscan = {self._table_scans}; set enable_indexscan = {not self._table_scans};"
-            "set enable_bitmapscan = off; set jit = off"
+            f"{self._settings}; set client_min_messages = error;"
+            f"set deadlock_timeout = {self._rng.choice([1, 10, 30])}"
         )
 
     def run(self):
@@ -139,7 +146,7 @@ class _Schedule:
     def _call(self, client):
         self._running[client] = self._scripts[client].take()
         self._events.append(["call", client, self._running[client]])
-        return _write_sql(self._running[client])
+        return write_sql(self._running[client])
 
     def _return(self, client, answer):
         statement = self._running.pop(client)

@@ -9,7 +9,7 @@ from collections import Counter
 from pathlib import Path
 
 from tests.servers.lookup import StateGraph
-from tests.servers.rabbitmq_runs import run_program
+from tests.servers.rabbitmq_runs import run_default_program, run_program
 from tests.servers.rabbitmq_server import run_server
 from tests.support.common import ROOT
 
@@ -18,8 +18,9 @@ _ACKNOWLEDGE, _REJECT = 1, 2
 
 
 @functools.cache
-def _build_graph(is_ordered):
-    return StateGraph(ROOT / "tests/data/servers/consumers.dsm", ORDERED=is_ordered)
+def _build_graph(is_ordered, prefetches, consumers):
+    path = ROOT / "tests/data/servers/consumers.dsm"
+    return StateGraph(path, ORDERED=is_ordered, PREFETCH=prefetches, CONSUMERS=consumers)
 
 
 def _set(name, worker, value):
@@ -56,20 +57,25 @@ def _expect_rest(ready, holding):
 
 def explain_missing(run):
     """Return nothing if the model has the run, and otherwise the run up to what the model lacks."""
-    observations, holding = [], [_NONE, _NONE]
+    consumers = run.get("consumers", 2)
+    graph = _build_graph(run["ordered"], run.get("prefetch", False), consumers)
+    observations, holding = [], [_NONE] * consumers
     for number, (kind, subject, *item, ready) in enumerate(run["events"], 1):
         if kind != "publish":
             holding[subject] = (1, *item) if item else _NONE
         made = *_translate(kind, subject), _expect_rest(ready, tuple(holding))
         observations += [(number, observation) for observation in made]
-    matched = _build_graph(run["ordered"]).count_matched([one for _, one in observations])
+    matched = graph.count_matched([one for _, one in observations])
     events = run["events"][: observations[matched][0]] if matched < len(observations) else ()
     return "\n".join(" ".join(map(str, event)) for event in events)
 
 
 def collect_runs(seed, count):
+    """Return some runs with a prefetch of 1, and a third as many with the client's default settings."""
     with run_server() as port:
-        return [run_program(port, random.Random(f"{seed} {n}")) for n in range(count)]
+        runs = [run_program(port, random.Random(f"{seed} {n}")) for n in range(count)]
+        runs += [run_default_program(port, random.Random(f"{seed} {n}")) for n in range(count // 3)]
+    return runs
 
 
 def count_events(runs):

@@ -7,6 +7,7 @@ is `race`, which cuts a connection just after an acknowledgement and allows both
 import select
 import socket
 import threading
+from collections import deque
 from contextlib import suppress
 
 import pika
@@ -132,3 +133,56 @@ def run_program(port, rng, length=16):
             consumer.disconnect()
         channel.queue_delete(queue)
     return {"ordered": len(consumers) == 1, "events": events}
+
+
+class DefaultConsumer:
+    """Stays subscribed without a limit on the prefetch, and handles its deliveries as they came."""
+
+    def __init__(self, connection, queue):
+        self._channel = connection.channel()
+        self._channel.basic_consume(queue, self._receive)
+        self.prefetched = deque()
+        self.item = None
+
+    def _receive(self, channel, method, properties, body):
+        self.prefetched.append((int(body), method.delivery_tag))
+
+    def take(self):
+        self.item, self._tag = self.prefetched.popleft()
+        return self.item
+
+    def finish(self, ending):
+        self.item = None
+        (self._channel.basic_ack if ending == "ack" else self._channel.basic_reject)(self._tag)
+
+
+def run_default_program(port, rng):
+    """Return a run in which no channel has confirms or a prefetch count. Prefetched items count as ready."""
+    with connect(port) as connection:
+        channel = connection.channel()
+        queue = channel.queue_declare("", exclusive=True).method.queue
+        consumers = [DefaultConsumer(connection, queue) for _ in range(rng.choice((1, 1, 2)))]
+        unpublished, events, ready = list(ITEMS), [], 0
+
+        def has_prefetched_all():
+            connection.process_data_events(0.01)
+            return sum(len(consumer.prefetched) for consumer in consumers) == ready
+
+        while unpublished or ready or any(consumer.item for consumer in consumers):
+            number, consumer = rng.choice(list(enumerate(consumers)))
+            if unpublished and rng.random() < 0.4:
+                event = ["publish", unpublished.pop(0)]
+                channel.basic_publish("", queue, str(event[1]))
+                ready += 1
+            elif consumer.item:
+                event = [rng.choice(("ack", "ack", "reject")), number]
+                consumer.finish(event[0])
+                ready += event[0] == "reject"
+            elif consumer.prefetched:
+                event = ["deliver", number, consumer.take()]
+                ready -= 1
+            else:
+                continue
+            waited(has_prefetched_all)
+            events.append([*event, ready])
+    return {"ordered": True, "prefetch": True, "consumers": len(consumers), "events": events}

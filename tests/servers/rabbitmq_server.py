@@ -29,7 +29,7 @@ def _choose_ports():
         return one.getsockname()[1], other.getsockname()[1]
 
 
-def _is_open(port):
+def is_open(port):
     with socket.socket() as probe:
         return probe.connect_ex((HOST, port)) == 0
 
@@ -92,7 +92,7 @@ def run_server():
             streams = {"stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
             process = psutil.Popen(command, env=environment, cwd=folder, **streams)
             stack.callback(_kill, process)
-            waited(lambda: process.poll() is not None or _is_open(port))
+            waited(lambda: process.poll() is not None or is_open(port))
             assert process.poll() is None, log.read_text()
             return process
 

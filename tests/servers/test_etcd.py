@@ -5,13 +5,17 @@
 
 import json
 import shutil
+import subprocess
 
 import pytest
 
+from bench.postgres import waited
+from tests.servers.cutting_proxy import HOST, Cut, run_cutting_proxy
 from tests.servers.etcd import CLIENTS, TTLS, collect_runs, count_events, explain_missing
-from tests.servers.etcd_client import Request
+from tests.servers.etcd_client import ALL_KEYS, PATIENCE, Request, post
 from tests.servers.etcd_runs import OPERATIONS, TICKS_PER_LEASE
 from tests.support.common import ROOT
+from tests.support.etcd import Cluster
 
 #: A piece of store.dsm, and the wrong code that replaces it.
 MISTAKES = {
@@ -72,6 +76,31 @@ def test_recorded_runs():
 @pytest.mark.skipif(not shutil.which("etcd"), reason="etcd is not installed")
 def test_a_real_server():
     assert_none_missing(collect_runs(seed=7, count=12))
+
+
+@pytest.mark.skipif(not shutil.which("etcdctl"), reason="etcdctl is not installed")
+@pytest.mark.skipif(not shutil.which("etcd"), reason="etcd is not installed")
+def test_the_default_client_does_not_resend_a_write(tmp_path):
+    with Cluster(tmp_path, 1) as cluster:
+        cluster.start(0)
+        cluster.await_leader()
+        port = cluster.get_client_port(0)
+
+        def list_pairs():
+            return post(port, "kv/range", ALL_KEYS).get("kvs")
+
+        def lose_reply(deliver):
+            deliver()
+            waited(list_pairs)
+
+        with run_cutting_proxy(port) as proxy:
+            proxy.cut = Cut(b"payload", lose_reply)
+            program, endpoint = shutil.which("etcdctl"), f"--endpoints={HOST}:{proxy.port}"
+            command = [program, endpoint, f"--command-timeout={PATIENCE}s", "put", "1", "payload"]
+            done = subprocess.run(command, env={}, capture_output=True, check=False)
+        (pair,) = list_pairs()
+    assert done.returncode != 0
+    assert pair["version"] == "1"  # it counts the writes of the key
 
 
 @pytest.mark.not_in_ci(but=["no expiry"])

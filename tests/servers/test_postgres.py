@@ -10,7 +10,7 @@ import pytest
 from bench import postgres
 from tests.servers.database_model import ERRORS, explain_missing
 from tests.servers.postgres import collect_runs, generate_programs, list_features
-from tests.servers.postgres_runs import Database
+from tests.servers.postgres_runs import Database, write_sql
 from tests.servers.sql_programs import AIMED, ARGUMENTS, ENDS, LEVELS
 from tests.support.common import ROOT
 
@@ -20,6 +20,7 @@ RECORDED = [
     for line in path.read_text().splitlines()
 ]
 EVERYTHING = {*ARGUMENTS, *LEVELS, *ENDS, "lost"}
+UNIQUE_VIOLATION, FAILED_TRANSACTION = "23505", "25P02"
 
 
 def assert_none_missing(runs):
@@ -52,14 +53,52 @@ def test_a_lookup_rejects_wrong_answers_and_wrong_orders():
     assert explain(read, ["return", 1, "lost"], ["lose", 1], table=[]).endswith("lose 1")
 
 
-@pytest.mark.skipif(
-    not all(map(postgres.program, postgres.PROGRAMS)), reason="PostgreSQL is not installed"
-)
-def test_a_real_server():
-    with postgres.server() as folder, Database(folder) as database:
-        runs = [
-            *collect_runs(database, AIMED.values(), seed=7, schedules=8),
-            *collect_runs(database, generate_programs(seed=7, count=80), seed=7, schedules=3),
-        ]
+@pytest.fixture(scope="module")
+def server():
+    if not all(map(postgres.program, postgres.PROGRAMS)):
+        pytest.skip("PostgreSQL is not installed")
+    with postgres.server() as folder:
+        yield folder
+
+
+@pytest.fixture
+def database(server):
+    with Database(server) as database:
+        yield database
+
+
+def test_a_real_server(database):
+    runs = [
+        *collect_runs(database, AIMED.values(), seed=7, schedules=8),
+        *collect_runs(database, generate_programs(seed=7, count=80), seed=7, schedules=3),
+    ]
     assert set().union(*map(list_features, runs)) >= EVERYTHING
     assert_none_missing(runs)
+
+
+def test_a_real_server_with_default_plans(database):
+    programs = [*AIMED.values(), *generate_programs(seed=8, count=15)]
+    runs = list(collect_runs(database, programs, seed=8, schedules=2, has_default_plans=True))
+    assert_none_missing(runs)
+
+
+def run_statement(connection, statement):
+    connection.send(write_sql(statement))
+    return connection.receive()
+
+
+@pytest.mark.parametrize("statement", ["read 0", "write 1 1", "delete 0", "rc"])
+def test_a_failed_transaction_refuses_statements_until_the_rollback(database, statement):
+    client = database.connections[0]
+    program = ("insert 0 1", "rc", "insert 0 2", statement, "rollback", statement)
+    errors = [run_statement(client, step).error for step in program]
+    assert errors == ["", "", UNIQUE_VIOLATION, FAILED_TRANSACTION, "", ""]
+
+
+@pytest.mark.parametrize(("second", "error"), [("insert", UNIQUE_VIOLATION), ("write", "")])
+def test_an_update_and_an_insert_are_no_upsert(database, second, error):
+    winner, loser, _ = database.connections
+    for client in (winner, loser):
+        assert run_statement(client, "update 0 1").tag == "UPDATE 0"
+    errors = [run_statement(client, f"{second} 0 1").error for client in (winner, loser)]
+    assert errors == ["", error]

@@ -49,4 +49,9 @@ def test_the_model_does_not_allow_everything(is_ordered, events):
 @pytest.mark.skipif(not find_server(), reason="RabbitMQ is not installed")
 @pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated")
 def test_a_real_server():
-    assert_none_missing(collect_runs(seed=7, count=100 if is_many_profile() else 30))
+    runs = collect_runs(seed=7, count=100 if is_many_profile() else 30)
+    assert_none_missing(runs)
+
+    prefetching = [run for run in runs if run.get("prefetch")]
+    reordered = [run for run in prefetching if explain_missing(run | {"prefetch": False})]
+    assert {run["consumers"] for run in reordered} == {1, 2}
