@@ -106,8 +106,8 @@ def test_it_prints_the_manual(package, run):
     assert "causal_order.svg in dsmc's repository" in guide
     assert str(docs / "payment.svg") in run("manual", "tutorial")
     index = run("manual")
-    assert "\n  faults " in index
-    assert "\n  reference/formats " in index
+    assert "(`dsmc manual faults`)" in index
+    assert "(`dsmc manual reference/formats`)" in run("manual", "reference")
 
 
 def test_it_leaves_out_the_pages_for_maintainers(package):
