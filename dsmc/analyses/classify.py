@@ -5,7 +5,6 @@ fault of the model alone, and under all of them.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from itertools import zip_longest
 
 from dsmc.analyses.families import Cell, Family, FamilyChecker, list_families
@@ -45,8 +44,8 @@ _NO_HISTORY = Diagnostic(
 )
 _AVAILABLE = "available"
 _CONVERGENT = "convergent"
-#: The test for endless reads gets the time of one search in this many.
-_PROBE_SHARE = 10
+#: The test for endless reads gets this fraction of the time.
+_PROBE_FRACTION = 0.1
 
 
 class Row(Frozen):
@@ -137,9 +136,10 @@ def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix
         _check_row,
         () if probe.stopped else tasks,
         replace(options, limits=options.limits.with_left(seconds_left())),
-        lambda _: watch,
-        lambda result: result[1].interrupted,
-        lambda task: len(task.family.members),
+        lambda *_: watch,
+        has_timed_out=lambda result: any(cell.has_timed_out for cell in result[0]),
+        interrupted=lambda result: result[1].interrupted,
+        weigh=lambda task: len(task.family.members),
     )
     stopped = stopped or probe.stopped
     rows, report = [], probe.report or report_unknown(derive(job).job, options, stopped)
@@ -158,7 +158,7 @@ def _check_row(
     task: _Task, options: Options, watch: Watcher | None
 ) -> tuple[tuple[Cell, ...], Report]:
     checker = FamilyChecker(task.job, options, watch)
-    cells = task.family.decide(partial(checker.check, task.history))
+    cells = checker.decide(task.history, task.family)
     assert checker.report is not None
     return cells, checker.report
 
@@ -205,5 +205,5 @@ def _select_families(program: Program, history: History, probe: FamilyChecker) -
     sizes = map(t.size, kept_keys(history))
     if any(size is None or size > t.MAX_DENSE for size in sizes):
         return others
-    reads_end = probe.check(history, f"{_CONVERGENT} {ENDS}", _PROBE_SHARE)
+    reads_end = probe.check(history, f"{_CONVERGENT} {ENDS}", _PROBE_FRACTION)
     return others if reads_end.verdict is Verdict.HOLDS else families

@@ -11,8 +11,8 @@ from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import WORST_FIRST, Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import INTERRUPTED, time_limit
-from dsmc.engine.time_left import TimeLeft
+from dsmc.engine.stop import INTERRUPTED, Cause, cause_of, time_limit
+from dsmc.engine.time_left import TimeShares
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee
 from dsmc.frontend.project import Job
@@ -42,6 +42,11 @@ class Cell(Frozen):
     is_vacuous: bool = False
     #: Why that is unknown, if it is.
     vacuity_doubt: str = ""
+
+    @property
+    def has_timed_out(self) -> bool:
+        """Whether more time might decide the guarantee, or its vacuity."""
+        return Cause.TIME_LIMIT in (cause_of(self.note), cause_of(self.vacuity_doubt))
 
 
 class Family(Frozen):
@@ -127,7 +132,7 @@ class FamilyChecker:
         self._job = job
         self._options = options
         self._watch = watch
-        self._seconds_left = TimeLeft(options.limits.seconds)
+        self._shares = TimeShares[tuple[str, str]](options.limits.seconds)
         #: The report of the last check.
         self.report: Report | None = None
 
@@ -138,16 +143,36 @@ class FamilyChecker:
             return ""
         if self.report.interrupted:
             return INTERRUPTED
-        return time_limit(self._options.limits.all_seconds) if self._seconds_left() == 0 else ""
+        is_late = self._shares.seconds_left() == 0
+        return time_limit(self._options.limits.all_seconds) if is_late else ""
 
-    def check(self, history: History, title: str, among: int) -> Cell:
-        """Check one guarantee, which shares the remaining time with `among - 1` others."""
+    def decide(self, history: History, family: Family) -> tuple[Cell, ...]:
+        """Return a cell for each member of a family. One that times out is checked again if time is left."""
+        checked: dict[str, Cell] = {}
+
+        def recall_or_check(title: str, members_left: int) -> Cell:
+            if title not in checked:
+                checked[title] = self.check(history, title, 1 / members_left)
+            return checked[title]
+
+        family.decide(recall_or_check)
+        for (_, title), seconds in self._shares.take_further_turns():
+            if not self.stopped:
+                checked[title] = self._check_within(history, title, seconds)
+        return family.decide(recall_or_check)
+
+    def check(self, history: History, title: str, fraction: float = 1.0) -> Cell:
+        """Check one guarantee in a fraction of the remaining time."""
         if self.stopped:
             return Cell(title, Verdict.UNKNOWN, note=self.stopped)
+        seconds = self._shares.allot((history.name, title), fraction)
+        return self._check_within(history, title, seconds)
+
+    def _check_within(self, history: History, title: str, seconds: float | None) -> Cell:
         program = unchosen(self._job)
         promise = state_guarantee(program, history, title)
         variant = derive(self._job, properties=(), guarantees=[promise])
-        limits = self._options.limits.with_left(self._seconds_left(among))
+        limits = self._options.limits.with_left(seconds)
         self.report = check_with_readings(
             variant, replace(self._options, limits=limits), self._watch
         )
@@ -156,6 +181,8 @@ class FamilyChecker:
         results = [apply_readings(self._job, self.report, result) for result in results]
         worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
         worst = doubt_if_time_stops(self.report, worst)
+        if worst.has_timed_out:
+            self._shares.record_timeout((history.name, title))
         return Cell(
             title,
             worst.verdict,

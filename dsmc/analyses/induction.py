@@ -9,7 +9,7 @@ from dsmc.analyses.candidate_lemmas import write_candidates
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.base.limits import overtime
+from dsmc.base.limits import enforce, overtime
 from dsmc.base.work import measure_work
 from dsmc.checker.audit import audit_system
 from dsmc.checker.audit.effort import scale_effort
@@ -65,6 +65,8 @@ class Inductions:
 
     Z3 gets the system without its observers, which has other property numbers. Those stay private:
     every public member uses the numbers of the `whole` system.
+
+    Each attempt is a phase of its own (`enforce`), so a limit ends it and keeps the earlier findings.
     """
 
     def __init__(self, job: Job, whole: y.System, clock: Clock) -> None:
@@ -152,7 +154,7 @@ class Inductions:
     @new_workspace()
     def try_candidates(self, max_k: int, work: float | None = None) -> None:
         """Try k-induction with candidates for each k up to `max_k`, within a budget if there is one."""
-        with catch_stop(self._record_stop):
+        with catch_stop(self._record_stop), enforce():
             if not self.samples and most_choices(self._system) <= _MOST_CHOICES:
                 sample = sample_states(self._machine)
                 self.candidates, self.left_out = guess_candidates(self._machine, sample)
@@ -165,14 +167,15 @@ class Inductions:
     def try_base_cases(self, max_k: int) -> None:
         """Look only for the runs that k-induction would find for each k up to `max_k`."""
         base = Bounded(self._system, self._wanted, Solver(self._clock))
-        self.stopped = deepened(base, max_k - 1)
+        with catch_stop(self._record_stop), enforce():
+            self.stopped = deepened(base, max_k - 1)
         self._record_base(base)
 
     def _attempt(self, candidates: Sequence[Candidate], max_k: int, clock: Clock) -> None:
         """Run the prover once, and add its findings to those of earlier attempts."""
         goals = self._wanted.difference(self._known)
         prover = Prover(self._system, goals, candidates, clock, self._known)
-        with catch_stop() as caught:  # finished proofs stay valid
+        with catch_stop() as caught, enforce():  # finished proofs stay valid
             prover.prove(max_k)
         self.stopped = caught.reason or prover.stopped
         self.k = max(self.k, prover.k)
@@ -201,7 +204,7 @@ class Inductions:
         if not (self._is_error_free and self._proofs):
             return
         steps = scale_effort(self._system) + self.k * (self.samples + len(self.candidates))
-        with catch_stop(self._record_stop) as caught, overtime():
+        with catch_stop(self._record_stop) as caught, overtime(), enforce():
             self._audited = narrow_machine(self._machine)
             audit = audit_system(
                 self._audited,

@@ -5,25 +5,31 @@ search goes level by level; states and transitions where the system is searched 
 
 All those ways share the shortcuts of lowering (see `ir.shortcuts`). So each shortcut that changes the model
 is also switched off. That gives another system, of which only the verdicts must be the same.
+
+A reduction that leaves the system as it is gets no search, since that would repeat an earlier one.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from dsmc.analyses.selfcheck_smt import is_not_found, proof, runs
 from dsmc.backends.python.enumeration import may_enumerate
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.work import limit_work
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
+from dsmc.checker.limited import enforce_limits
+from dsmc.checker.nested.parallel import run_checks
 from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
+from dsmc.checker.run.preparing import MAX_SOLVER_WORK
 from dsmc.engine.doubts import ReductionError
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.progress import Watcher
-from dsmc.engine.stop import INTERRUPTED, is_limit
-from dsmc.engine.time_left import ask_all
+from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, is_limit
 from dsmc.frontend.lower import lower
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.project import Job
@@ -31,6 +37,8 @@ from dsmc.ir.protocol import Program
 from dsmc.ir.shortcuts import SHORTCUTS
 from dsmc.ir.system import Invariant, NoError, Property, Reachable, System, Temporal, Transition
 from dsmc.ir.width import list_wide_choices
+from dsmc.reduce.interface import Goal
+from dsmc.reduce.passes import PASSES, reduce_system
 from dsmc.reduce.plan import FLAGS, NO_REDUCTIONS, SWITCHES, Reductions, at_once, only
 from dsmc.traces.runs.steps import ReplayError
 
@@ -52,6 +60,8 @@ class Way(Frozen):
     is_optional: bool = False
     #: The name of the shortcut that it switches off, if any.
     without: str = ""
+    #: Whether it tests a single reduction.
+    is_single: bool = False
 
     @property
     def is_shortest(self) -> bool:
@@ -81,6 +91,10 @@ def _reduced(
     return Way(name, replace(options, audit_length=audit_length))
 
 
+def _reduced_by(switch: str) -> Way:
+    return replace(_reduced(SWITCHES[switch].title, only(switch)), is_single=True)
+
+
 def _with_threads(way: Way) -> Way:
     """Run a way on several threads. Only the system compiler's runtime has them on every platform."""
     options = replace(way.options, compiler="cc", threads=_THREADS)
@@ -97,7 +111,7 @@ WAYS = (
     _engine("fingerprints", engine="c", store="fingerprint"),
     _engine("depth first", engine="c", order="depth"),
     _engine("depth first, fingerprints", engine="c", order="depth", store="fingerprint"),
-    *(_reduced(SWITCHES[switch].title, only(switch)) for switch in FLAGS.values()),
+    *map(_reduced_by, FLAGS.values()),
     _reduced("partial order, Python", only("partial_order"), engine="python"),
     _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
     _with_threads(_reduced("all reductions", Reductions())),
@@ -117,8 +131,9 @@ _PATIENCE = 5.0
 
 
 class Found(Frozen):
-    """What was found in one way: nothing if a run of it is none of the system's. Why not all of it can be
-    compared (`limit`), and what is not the same as in the ways before it.
+    """What was found in one way: nothing if a run of it is none of the system's, or if its reduction
+    does not apply. Why not all of it can be compared (`limit`), and what is not the same as in the ways
+    before it.
     """
 
     way: Way
@@ -135,8 +150,17 @@ class Found(Frozen):
     def is_idle(self) -> bool:
         """Did a reduction find nothing that can be left out?"""
         way = self.way
+        if self.report is None:
+            return not self.differs
         searched = way.is_whole or way.formulas or way.options.reductions == NO_REDUCTIONS
-        return self.report is not None and not (searched or self.report.statistics.applied)
+        return not (searched or self.report.statistics.applied)
+
+    @property
+    def needs_more_time(self) -> bool:
+        """Whether its share of the time limit was too short. A second opinion gets no further turn."""
+        if self.report is None or self.way.is_optional or self.way.formulas:
+            return False
+        return self.report.has_timed_out or self.report.statistics.cause is Cause.TIME_LIMIT
 
     @property
     def is_sure(self) -> bool:
@@ -180,6 +204,8 @@ class Comparison(Frozen):
     found: tuple[Found, ...]
     left: int = 0
     stopped: str = ""
+    #: The shortcuts that may change the model, but that cannot be switched off for it.
+    untested_shortcuts: tuple[str, ...] = ()
 
     @property
     def names(self) -> tuple[str, ...]:
@@ -210,24 +236,72 @@ def selfcheck(
     """
     plain = _prepare(job)
     system = lower(program_of(plain))
-    ways = ways or (*list_ways(system), *list_shortcut_ways(job, system))
-    before: list[Found] = []
+    shortcut_ways, untested_shortcuts = divide_shortcuts(job, system)
+    ways = ways or (*list_ways(system), *shortcut_ways)
+    trials: dict[Way, Found] = {}
 
-    def compared(way: Way, limits: Limits) -> Found:
+    def try_way(way: Way, options: Options, watch: Watcher | None) -> Found:
+        limits = options.limits
         if way.formulas:
-            report = _by_formulas(plain, way, limits, before)
+            report = _by_formulas(plain, way, limits, list(trials.values()))
             failed = tuple(w.message for w in report.warnings if w.code == "D825")
-            one = Found(way, report, "", failed)
+            trials[way] = Found(way, report, "", failed)
+        elif way.is_single and _leaves_unchanged(way, system, limits):
+            trials[way] = Found(way, None)
         else:
             if way.is_optional:
                 limits = replace(limits, seconds=min(_PATIENCE, limits.seconds or _PATIENCE))
             searched = _prepare(job, way.without) if way.without else plain
-            one = _found(searched, program_of(searched), way, limits, _told(watch, way))
-        before.append(replace(one, differences=(*one.differences, *differences(before, one))))
-        return before[-1]
+            trials[way] = _found(searched, program_of(searched), way, limits, watch)
+        return trials[way]
 
-    found, stopped = ask_all(limits, ways, compared, lambda one: one.interrupted)
-    return Comparison(job, system, found, len(ways) - len(found), stopped)
+    _, stopped = run_checks(
+        try_way,
+        ways,
+        Options(limits=limits),
+        lambda position, _: _told(watch, ways[position]),
+        has_timed_out=lambda trial: trial.needs_more_time,
+        interrupted=lambda trial: trial.interrupted,
+    )
+    found: list[Found] = []
+    for trial in trials.values():
+        found.append(replace(trial, differences=(*trial.differences, *differences(found, trial))))
+    return Comparison(
+        job, system, tuple(found), len(ways) - len(found), stopped, untested_shortcuts
+    )
+
+
+def _leaves_unchanged(way: Way, system: System, limits: Limits) -> bool:
+    """Return whether the passes that a way allows find nothing to leave out of a system.
+
+    Only a search shows that for the other reductions, such as partial order. A pass that fails gets
+    a search too, which reports the failure.
+    """
+    allowed = way.options.reductions
+    is_pass = any(allowed.allows(switch) for reduction in PASSES for switch in reduction.switches)
+    if not is_pass or allowed.slices:  # the search also slices groups of properties
+        return False
+
+    temporal = frozenset(prop.name for prop in system.properties if isinstance(prop, Temporal))
+    safety = frozenset(prop.name for prop in system.properties) - temporal
+    goals = [Goal(undecided=safety, traced=safety, allowed=allowed)]
+    if temporal:
+        errors = frozenset(prop.name for prop in system.properties if isinstance(prop, NoError))
+        goals.append(
+            Goal(undecided=temporal | errors, traced=temporal, allowed=allowed, temporal=True)
+        )
+
+    with (
+        catch_stop() as caught,
+        suppress(ReductionError),
+        enforce_limits(limits),
+        limit_work(MAX_SOLVER_WORK),
+    ):
+        parts = (part for goal in goals for part in reduce_system(system, goal))
+        return not any(part.applied for part in parts)
+    if caught.is_interrupt:
+        raise KeyboardInterrupt
+    return False
 
 
 def list_ways(system: System) -> Sequence[Way]:
@@ -239,23 +313,19 @@ def list_ways(system: System) -> Sequence[Way]:
     return (*WAYS, *(replace(way, is_optional=True) for way in SYMBOLIC_WAYS))
 
 
-def list_shortcut_ways(job: Job, system: System) -> list[Way]:
-    """Return a way for each shortcut without which a job has another system."""
+def divide_shortcuts(job: Job, system: System) -> tuple[list[Way], tuple[str, ...]]:
+    """Return a way for each shortcut without which a job has another system, and those that must stay."""
     engine = "c" if may_enumerate(system) else "symbolic"
     options = Options(engine=engine, reductions=NO_REDUCTIONS, threads=1, minimise=False)
-    names = (row.name for row in SHORTCUTS if row.has_switch)
-    return [
-        Way(f"without {name}", options, is_optional=True, without=name)
-        for name in names
-        if _changes_system(job, name, system)
-    ]
-
-
-def _changes_system(job: Job, shortcut: str, system: System) -> bool:
-    try:
-        return lower(program_of(_prepare(job, shortcut))) != system
-    except Mistakes:
-        return False  # without the shortcut, the code exceeds the limit on its size
+    ways = []
+    fixed = [row.name for row in SHORTCUTS if not row.has_switch]
+    for name in (row.name for row in SHORTCUTS if row.has_switch):
+        try:
+            if lower(program_of(_prepare(job, name))) != system:
+                ways.append(Way(f"without {name}", options, is_optional=True, without=name))
+        except Mistakes:  # without the shortcut, the code exceeds the limit on its size
+            fixed.append(name)
+    return ways, tuple(fixed)
 
 
 def _prepare(job: Job, *without: str) -> Job:

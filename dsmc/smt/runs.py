@@ -6,11 +6,13 @@ a step is as large as the step, however long the run is.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any
 
 from dsmc.base.frozen import Frozen
+from dsmc.base.work import measure_work
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.types import Value
@@ -18,12 +20,15 @@ from dsmc.smt import scalar as sc
 from dsmc.smt import values as v
 from dsmc.smt.models import Model, reading
 from dsmc.smt.scalar import Number, Truth
-from dsmc.smt.solving import Solver
+from dsmc.smt.solving import GaveUp, Solver
 from dsmc.smt.steps import State, Steps, Way
 from dsmc.smt.terms import Name
 from dsmc.smt.values import Fresh, Symbolic
 
 Values = dict[str, Value]
+
+#: The most work for the formula of one step. A larger one would fill the memory, and Z3 would not solve it.
+_MOST_STEP_WORK = 10.0
 
 
 class Move(Frozen):
@@ -53,7 +58,15 @@ class Runs:
         self.moves: list[tuple[Move, ...]] = []
         self._first: tuple[Move, ...] = ()
         self._fresh = Fresh()
-        self._steps = Steps(system, self._fresh, solver.clock.left)
+        self._steps = Steps(system, self._fresh, self._check_limits)
+        #: The reading of the work meter at which the step that is being encoded is too large.
+        self._step_end = math.inf
+
+    def _check_limits(self) -> None:
+        """Raise `GaveUp` if the time is up, or the formula of a step has grown too large."""
+        self.solver.clock.left()
+        if measure_work() > self._step_end:
+            raise GaveUp("the encoding of the steps is too large")
 
     # ------------------------------------------------------------ how they begin
 
@@ -86,11 +99,13 @@ class Runs:
         assert here == len(self.states) - 1
         self.solver.add(self.within(here))
         found = []
+        self._step_end = measure_work() + _MOST_STEP_WORK
         for number, action in enumerate(self.system.actions):
             ways = self._steps.by(action, self.states[here], {}, f"{here}.{number}.")
             found += [
                 Move(number, way, sc.flag(f"{here}?{number}.{n}")) for n, way in enumerate(ways)
             ]
+        self._step_end = math.inf
         self._settle()
         self.moves.append(tuple(found))
         return self.moves[-1]

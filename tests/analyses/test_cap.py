@@ -191,7 +191,7 @@ def test_all_searches_share_the_time(spec: Write, monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr("dsmc.analyses.cap.check_with_readings", record)
     cap(*load(spec(CP)), Options(limits=Limits(seconds=1000)))
     assert given == sorted(set(given), reverse=True)
-    assert 400 < given[0] <= 500
+    assert 200 < given[0] <= 250
 
 
 def test_own_partition_and_promises(spec: Write) -> None:

@@ -1,6 +1,8 @@
 """What `dsmc prove` shows of a proof, and how the user's invariants help it."""
 
 import json
+import re
+import time
 from unittest.mock import patch
 
 import pytest
@@ -9,6 +11,7 @@ from dsmc.analyses.induction import Inductions
 from dsmc.analyses.learning import Tuning
 from dsmc.analyses.prove import prove
 from dsmc.backends.python.machine import PythonMachine
+from dsmc.base.limits import poll
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.strategies.bounded import report_run
 from dsmc.search.invariants.api import learn_invariant
@@ -244,3 +247,25 @@ def test_pasted_lemmas_are_not_vacuous(run_dsmc, spec):
 def test_a_proof_says_how_to_decide_stuck_states(spec):
     text = "var done: bool = false\naction finish { done := true }\nnever stuck ends { done }"
     assert "`expect ends unknown`" in get_notes(prove(*load(spec(text))))["ends"]
+
+
+def test_a_limit_that_a_later_stage_reaches_keeps_the_report(run_dsmc, spec, monkeypatch):
+    def exhaust_memory(*_, **__):
+        monkeypatch.setattr("dsmc.base.limits.resident_bytes", lambda: 1 << 50)
+        deadline = time.monotonic() + 30
+        while time.monotonic() < deadline:
+            poll()
+
+    monkeypatch.setattr("dsmc.analyses.learning.find_invariant", exhaust_memory)
+    monkeypatch.setattr("dsmc.base.limits._REPEAT", 0)
+    result = run_dsmc("prove", spec(BANK), "--max-memory", "4G")
+    assert result.exit_code == 3
+    assert re.search(r"all_there +unknown .*limit", result.stdout), result.output
+
+
+def test_induction_gives_up_a_step_whose_formula_is_too_large(spec, monkeypatch):
+    monkeypatch.setattr("dsmc.smt.runs._MOST_STEP_WORK", 0)
+    (job,) = load(spec(BANK))
+    inductions = Inductions(job, compile_job(job), Clock())
+    inductions.try_plain()
+    assert inductions.stopped == "the encoding of the steps is too large"

@@ -10,6 +10,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job
+from dsmc.checker.cache.store import Cache, Store
 from dsmc.engine.outcome import Run
 from dsmc.frontend.syntax.format import format_source
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -178,6 +179,21 @@ def test_no_command_lets_it_hold(run_dsmc, spec, command, output):
     ran = run_dsmc(name, spec(LIMITS["crash"][0]), *flags)
     assert re.search(output, ran.output), ran.output
     assert not re.search(r"\bp +(holds|proved)", ran.output)
+
+
+def test_a_proof_survives_a_comment_but_not_a_change(spec, tmp_path):
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    text = """var n: 0..2 = 0
+    role A { timeout retry when n < 2 { either { n := 1 - n } or { n := 2 } } }
+    never stuck ends { n == 2 }"""
+    first, commented, broken = (
+        check(*load(spec(edited)), PLAIN, cache=cache)
+        for edited in (text, "# a comment\n" + text, text.replace("n := 2", "n := 0"))
+    )
+    assert (first.results[0].word, commented.results[0].word) == ("holds", "holds")
+    assert first.attempts
+    assert not commented.attempts
+    assert broken.results[0].word == "violated"
 
 
 def test_a_cache_or_a_checkpoint_keeps_the_violation(run_dsmc, spec, tmp_path, monkeypatch):

@@ -121,7 +121,7 @@ def test_the_invented_copies_of_a_single_message_are_withdrawn(job, method):
     driver, log = make_driver(job(FLUSH_ONCE))
     driver.merge(frozenset({"Open"}))
     driver.apply(method)
-    assert driver.answers["finishes"].proof.method is method
+    assert driver.answers["finishes"].proof.method == method.name
     assert [entry.decided for entry in log] == [(), ("finishes",)]
 
 
@@ -174,5 +174,6 @@ def test_a_stuck_state_ends_a_long_check_at_rest(job, monkeypatch):
 
 def test_a_proof_is_credited_to_the_method_that_decided_it():
     at_rest = Proved(note="Z3 confirmed an inductive invariant")
-    credited = verdicts._credit(at_rest, Proof(FreshMessages(), Findings({})))
+    proof = Proof(FreshMessages.name, needs_rest=False, fails_assertion=False, note="")
+    credited = verdicts._credit(at_rest, proof)
     assert credited == replace(at_rest, note=f"by fresh messages; at rest, {at_rest.note}")

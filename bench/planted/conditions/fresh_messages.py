@@ -59,7 +59,7 @@ FAULTS = {
     ),
     "fresh messages: a proof without a search at rest has no failed assertion": Fault(
         f"{_TESTS}test_it_does_not_stand_alone[an assertion]",
-        Edit("checker.strategies.stuck.verdicts", "proof.findings.fails_assertion or ", ""),
+        Edit("checker.strategies.stuck.verdicts", "proof.fails_assertion or ", ""),
     ),
     "fresh messages: a proof without a search at rest has no observer": Fault(
         f"{_TESTS}test_it_does_not_stand_alone[an observer]",

@@ -70,7 +70,7 @@ def _check_family(
             limits = replace(options.limits, seconds=_REMAINDER_SECONDS)
             options = replace(options, limits=limits)
         checker = FamilyChecker(job, options, watch)
-        cell = checker.check(history, title, among=1)
+        cell = checker.check(history, title)
         assert checker.report is not None
         search.is_interrupted = checker.report.interrupted
         if cell.vacuity_doubt:

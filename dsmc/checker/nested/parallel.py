@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from functools import partial
 from typing import TypeVar
 
-from dsmc.base.executor import WorkerLost, open_executor
+from dsmc.base.executor import Executor, WorkerLost, open_executor
 from dsmc.base.frozen import replace
 from dsmc.base.resources import cores, most_bytes
 from dsmc.checker.options import Options, apply_settings
 from dsmc.engine.progress import Progress, Watcher
-from dsmc.engine.stop import INTERRUPTED, catch_stop, time_limit
-from dsmc.engine.time_left import TimeLeft
+from dsmc.engine.stop import catch_stop, time_limit
+from dsmc.engine.time_left import TimeShares
 from dsmc.frontend.project import Job
 
 T = TypeVar("T")
@@ -46,21 +47,26 @@ def run_checks(
     check: Callable[[T, Options, Watcher | None], R],
     tasks: Sequence[T],
     options: Options,
-    watch_next: Callable[[Sequence[R | WorkerLost]], Watcher | None],
+    watch_next: Callable[[int, Sequence[R | WorkerLost]], Watcher | None],
+    *,
+    has_timed_out: Callable[[R], bool],
     interrupted: Callable[[R], bool] = lambda _: False,
     weigh: Callable[[T], int] = lambda _: 1,
 ) -> tuple[list[R | WorkerLost], str]:
     """Return the results of the first tasks in order, and why the others have none.
 
-    Each task gets a share of the remaining time by its weight. `watch_next` receives the results
-    so far. A task on a worker reports no progress of its own, and gets a share of the memory unless
-    the options have a limit. That share would override a model's limit: see `find_memory_limit`.
+    Each task gets a share of the remaining time by its weight, and a further turn if that was too short.
+    `watch_next` receives the position of a task and the results so far. A task on a worker reports no
+    progress of its own, and gets a share of the memory unless the options have a limit. That share would
+    override a model's limit: see `find_memory_limit`.
     """
-    results: list[R | WorkerLost] = []
+    results: dict[int, R | WorkerLost] = {}
     limits = options.limits
-    seconds_left = TimeLeft(limits.seconds)
+    shares = TimeShares[int](limits.seconds)
+    # The positions of the tasks that have no reply yet. Replies come in the same order.
+    started: deque[int] = deque()
 
-    def schedule(workers: int) -> Iterator[tuple[T, Options, Watcher | None]]:
+    def schedule(due: Sequence[int], workers: int) -> Iterator[tuple[T, Options, Watcher | None]]:
         """Yield the arguments of each check, at the moment when a worker is free for it."""
         task_options = options
         if is_parallel(options):
@@ -69,33 +75,41 @@ def run_checks(
                 task_options, limits=replace(limits, memory=limits.memory or memory)
             )
 
-        weight_left = sum(map(weigh, tasks))
-        for index, task in enumerate(tasks):
-            seconds = seconds_left()
-            if index > 0 and seconds == 0:
-                return  # the time is up, but the first task always starts
-            if seconds:
-                seconds *= min(1.0, workers * weigh(task) / weight_left)
-            weight_left -= weigh(task)
-            watch = watch_next(results)
+        for position, seconds in shares.take_turns(due, lambda n: weigh(tasks[n]), workers):
+            watch = watch_next(position, list(results.values()))
             if watch and is_parallel(options):
                 # A watcher cannot follow the task to a worker, so it only learns of the start.
                 watch(Progress(states=0, transitions=0, depth=0, frontier=0, seconds=0.0))
                 watch = None
-            yield task, replace(task_options, limits=task_options.limits.with_left(seconds)), watch
+            started.append(position)
+            share = task_options.limits.with_left(seconds)
+            yield tasks[position], replace(task_options, limits=share), watch
+
+    def run_round(due: Sequence[int], executor: Executor) -> None:
+        arguments = schedule(due, executor.workers)
+        with closing(executor.map(partial(_apply, check), arguments)) as replies:
+            for reply in replies:
+                position = started.popleft()
+                results[position] = reply
+                if isinstance(reply, WorkerLost):
+                    continue
+                if interrupted(reply):
+                    raise KeyboardInterrupt
+                if has_timed_out(reply):
+                    shares.record_timeout(position)
 
     with (
         catch_stop() as caught,
         open_executor(min(options.workers, len(tasks)), options.cluster) as executor,
-        closing(executor.map(partial(_apply, check), schedule(executor.workers))) as replies,
     ):
-        for reply in replies:
-            results.append(reply)
-            if not isinstance(reply, WorkerLost) and interrupted(reply):
-                return results, INTERRUPTED if len(results) < len(tasks) else ""
-    if caught.reason:
-        return results, caught.reason
-    return results, time_limit(limits.all_seconds) if len(results) < len(tasks) else ""
+        run_round(range(len(tasks)), executor)
+        for due in shares.list_retries():
+            run_round(due, executor)
+
+    stopped = caught.reason
+    if not stopped and len(results) < len(tasks):
+        stopped = time_limit(limits.all_seconds)
+    return list(results.values()), stopped
 
 
 def _apply(check: Callable[..., R], arguments: tuple[object, ...]) -> R:

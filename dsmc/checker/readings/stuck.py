@@ -88,7 +88,7 @@ def decide_stuck_states(
     is_optional = not further and all(is_accepted(report.job, stated) for stated in readings)
     work = schedule.ACCEPTED_STUCK_WORK if is_optional else math.inf
     question = StuckQuestion(searched.program, system, names, report.statistics, growing, work)
-    answers = _recall_or_search(check, report, question)
+    answers = _search(check, report, question)
 
     results = []
     retrying = []
@@ -109,28 +109,6 @@ def decide_stuck_states(
         report = replace(report, notes=(*report.notes, Caveat(CaveatKind.ASSUMPTION, text)))
     never_stuck = {whole for part, whole in parts.items() if answers[part].failure is None}
     return StuckReadings(report, results, never_stuck)
-
-
-def _recall_or_search(
-    check: CheckContext, report: Report, question: StuckQuestion
-) -> dict[str, _Answer]:
-    """Return the answers from the cache, or search for them. Only proofs are cached."""
-    if check.cache is None:
-        return _search(check, report, question)
-    from dsmc.checker.cache.key import key_of
-
-    options = check.options
-    settings = (options.engine, options.reductions, options.limits.states)
-    key = key_of("stuck states", question.program, question.names, settings)
-    match check.cache.answers.get(key):
-        case {"endless": list(endless)}:
-            return {name: _Answer(is_endless=name in endless) for name in question.names}
-
-    answers = _search(check, report, question)
-    if not any(answer.failure for answer in answers.values()):
-        endless = [name for name, answer in answers.items() if answer.is_endless]
-        check.cache.answers.put(key, {"endless": endless})
-    return answers
 
 
 def _search(check: CheckContext, report: Report, question: StuckQuestion) -> dict[str, _Answer]:

@@ -10,7 +10,6 @@ import click
 
 from dsmc.analyses.selfcheck import Comparison, Found
 from dsmc.checker.results import Result
-from dsmc.ir.shortcuts import SHORTCUTS
 from dsmc.reports.basis import Basis, find_basis
 from dsmc.reports.document import Document, Table, title
 from dsmc.reports.json import of_job
@@ -24,7 +23,7 @@ def build_document(found: Comparison) -> Document:
     table = Table(
         ("", *names, "states", "seconds", ""), [_build_row(trial, names) for trial in found.found]
     )
-    return Document(title(found), table, details=f"{_name_untested()}\n{_summarise(found)}\n")
+    return Document(title(found), table, details=f"{_name_untested(found)}\n{_summarise(found)}\n")
 
 
 def find_reference_basis(found: Comparison) -> Basis:
@@ -67,9 +66,9 @@ def _describe_comparison(trial: Found) -> str:
     return "; ".join(remarks)
 
 
-def _name_untested() -> str:
+def _name_untested(found: Comparison) -> str:
     """Return the shortcuts that every configuration shares, so that their agreement says nothing of them."""
-    names = ", ".join(shortcut.name for shortcut in SHORTCUTS if not shortcut.has_switch)
+    names = ", ".join(found.untested_shortcuts)
     return textwrap.fill(
         f"These shortcuts cannot be switched off, and were not tested: {names}.", _WIDTH
     )
@@ -102,6 +101,7 @@ def as_data(found: Comparison) -> dict[str, Any]:
         "differs": found.differs,
         "open": found.is_open,
         "left": found.left,
+        "untested_shortcuts": list(found.untested_shortcuts),
         "ways": [_trial_as_data(trial) for trial in found.found],
     }
 

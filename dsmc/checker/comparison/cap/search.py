@@ -11,6 +11,7 @@ that search is left out. Only its vacuity may differ.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
@@ -35,7 +36,7 @@ from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
-from dsmc.engine.time_left import TimeLeft
+from dsmc.engine.time_left import OPEN_ENDED_FRACTION, TimeShares
 from dsmc.frontend.cap_requirements import Requirement, list_requirements
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower.servers import find_cap_topology
@@ -67,7 +68,7 @@ class _OneWay(Frozen):
 
 
 class ClassSearch:
-    """Runs the checks of one model. Each gets half of the remaining time, as their number is not known.
+    """Runs the checks of one model. They share the time limit, although their number is not known.
 
     `expect cap` passes the report of the model's `own_check`, and needs only the class. A row then
     repeats the finding with a partition in place of one without, unless that could change the class.
@@ -86,7 +87,7 @@ class ClassSearch:
         self._options = options
         self._check_variant = check
         self._rewrite = rewrite
-        self._seconds_left = TimeLeft(options.limits.seconds)
+        self._shares = TimeShares[tuple[_Group, Faults]](options.limits.seconds)
         self._jobs_by_faults: dict[str, Job] = {}
         self.reports: dict[tuple[_Group, str], Report] = {}
         self.is_interrupted = False
@@ -96,6 +97,19 @@ class ClassSearch:
 
         Raises `Mistakes`, and `KeyboardInterrupt` if no check with a partition has begun.
         """
+        classification = self._classify_once()
+        for timed_out in self._shares.list_retries():
+            for (group, faults), seconds in self._shares.take_turns(timed_out):
+                if not self.is_interrupted:
+                    self._search_group(group, faults, seconds)
+            if self.is_interrupted:
+                break
+            with suppress(KeyboardInterrupt):  # the earlier table stays
+                classification = self._classify_once()
+        return classification
+
+    def _classify_once(self) -> Classification:
+        """Build the table from the reports so far, and run the checks that it still lacks."""
         program = program_of(self._job)
         one_way = self._find_one_way(list_requirements(program))
         requirements = list_requirements(program, one_way.certain)
@@ -135,13 +149,15 @@ class ClassSearch:
 
     def derive_search(self, rewrite: Rewrite) -> ClassSearch:
         """Return a search of a changed spec, which gets the time that is left."""
-        limits = self._options.limits.with_left(self._seconds_left())
-        options = replace(self._options, limits=limits)
+        options = self._limit_time(self._shares.seconds_left())
         return ClassSearch(self._job, options, self._check_variant, rewrite)
 
     def share_time(self) -> Options:
-        """Return the options of the next check, which gets half of the remaining time."""
-        return replace(self._options, limits=self._options.limits.with_left(self._seconds_left(2)))
+        """Return the options of a review or an explanation, which gets half of the remaining time."""
+        return self._limit_time(self._shares.seconds_left(among=2))
+
+    def _limit_time(self, seconds: float | None) -> Options:
+        return replace(self._options, limits=self._options.limits.with_left(seconds))
 
     def _find_one_way(self, requirements: Sequence[Requirement]) -> _OneWay:
         """Find the broadcasts whose senders do not deliver their own messages, and so get no response.
@@ -238,8 +254,14 @@ class ClassSearch:
         if self.is_interrupted:
             return report_unknown(self._job, self._options, INTERRUPTED)
 
-        report = self._check_variant(self._derive_variant(group, faults), self.share_time())
+        seconds = self._shares.allot((group, faults), OPEN_ENDED_FRACTION)
+        return self._search_group(group, faults, seconds)
+
+    def _search_group(self, group: _Group, faults: Faults, seconds: float | None) -> Report:
+        report = self._check_variant(self._derive_variant(group, faults), self._limit_time(seconds))
         self._record(group, faults, report)
+        if report.has_timed_out:
+            self._shares.record_timeout((group, faults))
         return report
 
     def _record(self, group: _Group, faults: Faults, report: Report) -> None:

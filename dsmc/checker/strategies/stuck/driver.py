@@ -29,6 +29,7 @@ from dsmc.checker.strategies.stuck.counterexamples import (
 from dsmc.checker.strategies.stuck.graphs import TOO_WIDE
 from dsmc.checker.strategies.stuck.methods import (
     Audit,
+    Condition,
     Doubt,
     Findings,
     Loops,
@@ -57,10 +58,15 @@ _CONFIRMING_WORK = 0.0002
 
 
 class Proof(NamedTuple):
-    """The method that has proved a property, and what its run has found."""
+    """What a report needs to know of the proof of a property. It is plain data, which can be cached."""
 
-    method: Method
-    findings: Findings
+    #: The name of its method.
+    method: str
+    #: Whether it is valid only if the property holds at rest.
+    needs_rest: bool
+    #: As in the `Findings` of that method.
+    fails_assertion: bool
+    note: str
 
 
 class StuckAnswer(Frozen):
@@ -285,7 +291,12 @@ class Driver:
                 continue  # it was examined only for its loops
             elif outcome.is_proved and not unmet:
                 is_endless = answer.is_endless or self.has_seen_loop
-                proof = Proof(method, findings)
+                proof = Proof(
+                    method.name,
+                    needs_rest=method.needs(Condition.HOLDS_AT_REST),
+                    fails_assertion=findings.fails_assertion,
+                    note=findings.note,
+                )
                 self.answers[name] = replace(answer, proof=proof, doubt="", is_endless=is_endless)
             elif method.is_general:
                 self.answers[name] = replace(answer, doubt=_choose_doubt(outcome, unmet))
