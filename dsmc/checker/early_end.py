@@ -11,11 +11,13 @@ from dsmc.base.plurals import many
 from dsmc.checker.countdown import Countdown
 from dsmc.checker.expectations import find_expected_class, is_certain_failure, list_pins
 from dsmc.checker.known import KnownResults
+from dsmc.checker.ledger import is_witness
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import end_at_violation, has_counterexample, relies_on_all_runs
+from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
-from dsmc.ir.system import Assertion
+from dsmc.ir.system import Assertion, NoDeadlock
 
 
 def may_end_early(options: Options) -> bool:
@@ -55,12 +57,16 @@ def mark_unchecked(report: Report) -> Report:
     subjects = _name_unchecked(results)
     if list_pins(report.job) or find_expected_class(report.job):
         subjects.append("the expectations about other faults")
-    if relies_on_all_runs(results):
-        subjects.append("whether the other verdicts are vacuous or in doubt")
+    if any(r.verdict is Verdict.HOLDS and _may_be_vacuous(r) for r in results):
+        subjects.append("the vacuity of what holds")
     if not subjects:
         return report
     text = f"not checked after the violation: {', '.join(subjects)}; `--keep-going` goes on"
     return replace(report, notes=(*report.notes, Caveat(CaveatKind.SKIPPED_REVIEW, text)))
+
+
+def _may_be_vacuous(result: Result) -> bool:
+    return not isinstance(result.prop, Assertion | NoDeadlock) and not is_witness(result.prop)
 
 
 def _name_unchecked(results: tuple[Result, ...]) -> list[str]:

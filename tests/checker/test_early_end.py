@@ -81,9 +81,21 @@ def test_a_small_spec_is_decided_but_not_reviewed(run):
     text = SMALL + "invariant idle { a > 9 implies b == 0 }"
     report = run(text)
     assert list_words(report)["bounded"] == "holds"
-    assert "whether the other verdicts are vacuous or in doubt" in str(report)
+    assert "the vacuity of what holds" in str(report)
     assert [unmet.property for unmet in report.surprises] == ["low"]
     assert [unmet.property for unmet in run(text, keep_going=True).surprises] == ["low", "idle"]
+
+
+@pytest.mark.parametrize(("work", "note"), [(1, "see D881"), (0, "the check ended at a violation")])
+def test_a_doubt_still_takes_a_proof_back(run, monkeypatch, work, note):
+    monkeypatch.setattr(countdown, "LEAST_WORK", work)
+    text = """var last: 0..2 = 0
+action scan { for n in {1, 2} { last := n } }
+invariant ascending { last != 1 }
+invariant idle { last == 0 }
+"""
+    result = run(text).result("ascending")
+    assert (result.word, result.note) == ("unknown", note)
 
 
 def test_an_expected_violation_ends_nothing(run, tmp_path):

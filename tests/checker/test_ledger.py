@@ -223,7 +223,7 @@ def test_only_the_ledger_puts_a_verdict_into_a_result():
     editors = {path.name for path, text in texts.items() if re.search(r"\bresults=", text)}
     # A doubt withholds verdicts, and the readings that do not hold are appended as rows.
     assert editors == {"verdicts.py", "doubts.py", "rows.py"}
-    assert len(re.findall(r"\bresults=", builder)) == 2  # two functions that keep the verdicts
+    assert len(re.findall(r"\bresults=", builder)) == 3  # these keep or withhold the verdicts
     markers = {path.name for path, text in texts.items() if re.search(r"\bvacuity=", text)}
     assert markers == {"verdicts.py"}
 

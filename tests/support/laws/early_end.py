@@ -29,8 +29,8 @@ def compare_with_whole_check(subject, _rng):
         own = found.get(result.name)
         if early.has_ended_early and (own is None or own.is_unchecked):
             continue
-        if result.verdict.value == "unknown":
-            continue  # a doubt or a vacuity, which a failed check does not look for
+        if result.verdict.value == "unknown" and result.vacuity:
+            continue  # a vacuity, which a failed check does not look for
         yield confirm(own.verdict.value if own else "missing", result.verdict.value, result.name)
     yield AGREES
 
