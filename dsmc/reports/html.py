@@ -18,8 +18,7 @@ from dsmc.reports.document import Alert, Cell, Document, Table, outcome
 from dsmc.reports.guarantees import rename_parts
 from dsmc.traces.model import Trace
 from dsmc.traces.page import document as page
-from dsmc.traces.page.trace_view import view_trace
-from dsmc.traces.scenarios.export import name_scenario
+from dsmc.traces.page.trace_view import view_scenario, view_trace
 
 #: The figures of a page are small, and its verdicts should not wait long for one.
 _FIGURE_SECONDS = 10
@@ -90,7 +89,7 @@ def render_section(
 def _export_scenario(document: Document, trace: Trace) -> page.Data:
     if document.export is None:
         return {}
-    return {"scenario": document.export(trace), "scenario_name": name_scenario(trace)}
+    return view_scenario(trace, document.export(trace))
 
 
 def _draw_figure(name: str, source: str, notes: list[str]) -> str:

@@ -146,7 +146,7 @@ faults { pause P at most 1 }
         (TIMED, [], "time passes", ["waits for a deadline"]),
         (TIMED, ["beat", "time"], "time passes", ["waits for a message that is due"]),
         (TIMED, ["pause"], "beat", ["needs the node to resume"]),
-        (TIMED, ["beat"], "on M from P", ["needs a quorum of matching messages"]),
+        (TIMED, ["beat"], "complete the quorum of M", ["needs 2 more messages for its quorum"]),
     ],
 )
 def test_implicit_conditions_are_explained(explore, text, path, title, reason):
@@ -242,3 +242,35 @@ role B { on api.serve(_, request) { return request } }""")
     retried = session.list_choices(walk(session, "api: call", "timeout", "api: call"))
     titles = {step["title"] for step in retried["enabled"] if step["lane"] == 1}
     assert titles == {f"on api.Call(number: {n}, request: true) from A" for n in (1, 2)}
+
+
+HANDLERS = """network fifo
+message M
+role A { start { send M to B.1 } }
+role B[2] {
+  var is_busy: bool = false
+  on M when not is_busy { is_busy := true }
+  on M when is_busy { skip }
+}
+faults { slow B.1 at most 1 }
+"""
+
+
+@pytest.mark.parametrize("path", [[], ["becomes slow"]])
+def test_a_step_is_listed_once_however_many_actions_it_has(explore, path):
+    session = explore(HANDLERS)
+    disabled = session.list_choices(walk(session, *path))["disabled"]
+    handlers = [(row["lane"], row["title"]) for row in disabled if not row["fault"]]
+    assert sorted(handlers) == [
+        (1, "on M from A (line 7)"),
+        (2, "on M (line 6)"),
+        (2, "on M (line 7)"),
+    ]
+
+
+def test_a_quorum_in_a_thread_says_what_it_lacks(explore):
+    session = explore("""message M
+        role A[3] { start { send M to B } }
+        role B { process { receive 3 of M { skip } } }""")
+    (row,) = session.list_choices(walk(session, "receive"))["disabled"]
+    assert [part["text"] for part in row["conjuncts"]] == ["needs 2 more messages for its quorum"]

@@ -2,9 +2,12 @@
 
 import json
 import re
+import struct
 from contextlib import closing
 from http.client import HTTPConnection
+from pathlib import Path
 from urllib.parse import unquote, urlsplit
+from xml.etree import ElementTree as ET
 
 import pytest
 
@@ -124,7 +127,7 @@ def read_cards(page):
 
 @pytest.fixture
 def signup(spec):
-    return spec(re.search(r"(?ms)^spec signup$.*?(?=^```)", read_page("brief"))[0])
+    return spec(re.search(r"(?ms)^spec signup$.*?(?=^```)", read_page("components"))[0])
 
 
 def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, signup):
@@ -136,7 +139,7 @@ def test_a_service_has_a_lane_and_a_row_of_state_for_each_thread(page, show, sig
         assert page.locator("#diagram").evaluate("e => e.scrollWidth <= e.clientWidth")
     page.locator(".row", has_text="db: read").first.click(position={"x": 5, "y": 5})
     cards = read_cards(page)
-    assert list(cards) == ["Client.1", "Client.2", "Server", "db"]
+    assert list(cards) == ["Server", "Client.1", "Client.2", "db"]
     assert cards["Client.2"] == {"owned": "none", "main": "line 16"}
     assert cards["Server"] == {"thread 0": "line 30, row = none, name = 1", "thread 1": "idle"}
     assert cards["db"] == {"rows": "[2: Client.1]", "errors": "{}"}
@@ -163,13 +166,108 @@ def test_it_opens_on_the_story_of_the_picture(page, show, signup, tmp_path):
     press(page, "k j", f"{number} of 24")
 
 
-def test_a_queue_that_hides_its_state_has_no_card(page, show):
-    show("check", ROOT / "models" / "guide" / "outbox.dsm", "-m", "bug")
+JOBS = """import "std/queue.dsm"
+import "std/topic.dsm"
+use jobs: Queue<Worker, 1..3>
+use news: Topic<Worker, 1..3>
+role Boss { on start { jobs.publish(1); jobs.publish(2); jobs.publish_ordered(7, 3); news.publish(0, 3) } }
+role Worker {
+  var last: 0..3 = 0
+  on jobs.deliver(job) { last := job }
+  on news.deliver(_, _, _) { skip }
+}
+invariant first_job { Worker.last != 2 }"""
+
+
+def test_the_state_shows_what_a_queue_and_a_topic_hold(page, show, spec):
+    show("check", spec(JOBS))
     cards = read_cards(page)
-    assert list(cards) == ["Shop", "Warehouse", "db", "Faults left"]
-    assert cards["Warehouse"] == {"seen": "{}", "parcels": "0"}
+    assert cards["jobs"] == {"waiting": "1, 3 with key 7", "taken": "2 by Worker"}
+    assert cards["news"]["partition 0"] == "3"
     page.keyboard.press("Home")
-    expect(page.locator("#source h2")).to_contain_text("outbox.dsm")
+    assert read_cards(page)["jobs"] == {"waiting": "nothing", "taken": "nothing"}
+    expect(page.locator("#source h2")).to_contain_text("spec.dsm")
+
+
+def test_a_changed_variable_comes_first_in_a_low_window(page, show, spec):
+    others = "".join(f"var other{n}: bool; " for n in range(20))
+    text = WIDE.replace("var got", f"{others}var got")
+    page.set_viewport_size({"width": 1366, "height": 680})
+    show("check", spec(text))
+    press(page, "End", "10 of 10")
+    first_card = page.locator(".card").first
+    expect(first_card.locator("h3")).to_have_text("Storage_Replica.9")
+    expect(first_card.locator("dt").first).to_have_text("got")
+    expect(first_card.locator("mark").first).to_be_in_viewport(ratio=0.99)
+
+
+def save(page, button):
+    with page.expect_download() as download:
+        page.click(button)
+    return download.value.suggested_filename, download.value.path().read_bytes()
+
+
+def list_texts(picture):
+    """Return the sorted texts of an SVG document, which must be well formed."""
+    texts = ET.fromstring(picture).iter("{http://www.w3.org/2000/svg}text")
+    return sorted(text.text for text in texts)
+
+
+def test_the_shown_picture_is_saved_as_svg_and_png(page, show, tmp_path):
+    show("check", COMMIT, *RESTART, "--detail", "brief", "--out", tmp_path / "out")
+    written = next(tmp_path.rglob("agreement.svg")).read_bytes()
+    name, brief = save(page, "#save-svg")
+    assert (name, list_texts(brief)) == ("agreement.svg", list_texts(written))
+    assert b"opacity" not in brief
+
+    page.click("#full")
+    page.click("#filters button:text('Participant.2')")
+    _, full = save(page, "#save-svg")
+    assert len(list_texts(full)) > len(list_texts(brief))
+    assert b'opacity="0.15"' in full
+
+    name, png = save(page, "#save-png")
+    size = ET.fromstring(full).attrib
+    assert (name, png[1:4]) == ("agreement.png", b"PNG")
+    assert struct.unpack(">II", png[16:24]) == (2 * int(size["width"]), 2 * int(size["height"]))
+
+
+@pytest.mark.parametrize("width", [1440, 800])
+def test_the_results_keep_their_place(page, show, spec, width):
+    models = "".join(f"model m{n} {{ expect small violated }}\n" for n in range(24))
+    page.set_viewport_size({"width": width, "height": 500})
+    show(
+        "test", spec(f"var n: 0..1\naction up {{ n := 1 }}\ninvariant small {{ n < 1 }}\n{models}")
+    )
+    section = page.locator("#results > details", has_text="m19")
+    link = section.locator("table a")
+    section.locator("summary").click()
+    link.scroll_into_view_if_needed()
+    place = link.bounding_box()
+
+    for go_back in (page.go_back, lambda: page.click("text=All results")):
+        link.click()
+        expect(page).to_have_title(re.compile("^small · .*m19"))
+        go_back()
+        expect(link).to_be_in_viewport()
+        assert link.bounding_box() == place
+    page.reload()
+    expect(link).to_be_in_viewport()
+    expect(page.locator("#results > details[open]")).to_have_count(1)
+    expect(page).to_have_title("Results · dsmc")
+
+
+def test_an_exported_scenario_runs_where_the_page_says(page, show, spec, run_dsmc, tmp_path):
+    """The model has the name of its spec, so an import from its own folder would find the wrong file."""
+    for folder in ("specs", "models"):
+        (tmp_path / folder).mkdir()
+    spec("var n: 0..1\naction up { n := 1 }\ninvariant small { n < 1 }", "specs/up.dsm")
+    show("check", spec('model bug of "../specs/up.dsm" { expect small violated }', "models/up.dsm"))
+    page.click("#export")
+    path = Path(page.locator("#scenario p code").first.inner_text())
+    assert path.resolve() == tmp_path / "specs" / "small_regression.dsm"
+    path.write_bytes(save(page, "#download")[1])
+    assert run_dsmc("test", path).exit_code == 1  # the spec still has its bug
 
 
 def test_a_thread_shows_its_timer_and_locals_only_while_it_needs_them(page, show, spec):
@@ -236,6 +334,7 @@ def test_a_recorded_history(page, show, spec):
     show("history", "check", spec(text, "<b>.edn"), "-g", "linearizable")
     expect(page.locator("#title")).to_contain_text("<b>.edn")
     expect(page.locator("#state [aria-current=true]")).to_contain_text(MARKUP[:20])
+    assert "Phantom value" in "".join(list_texts(save(page, "#save-svg")[1]))
     page.click("text=All results")
     page.click("#results a")
     press(page, "k k", "2 of 4")
@@ -270,6 +369,66 @@ def test_explorer(page, spec):
         page.click("#show-disabled")
         expect(page.locator("#choice-list")).to_contain_text("✗ votes != {}")
         expect(page.locator("#tabs .holds")).to_contain_text("agreement")
+        page.goto("about:blank")
+
+
+def test_undo_undoes_steps_and_the_results_stay(page, spec):
+    text = COMMIT.read_text("utf-8")
+    with run_explorer(spec(text)) as url:
+        page.goto(url)
+        expect(page.locator("#undo")).to_be_disabled()
+        first_choice = page.locator("#choice-list button").first
+        first_choice.evaluate("button => { button.click(); button.click() }")  # a double click
+        press(page, "", "1 of 1")
+        press(page, "u", "0 of 0")
+        press(page, "1 1 1", "3 of 3")
+
+        page.click("text=All results")
+        verdict = page.locator("#results td .badge").first
+        expect(verdict).to_be_visible()
+        page.reload()
+        expect(verdict).to_be_visible()
+        spec(f"{text}\ninvariant added {{ true }}")
+        expect(page.locator("#results")).to_contain_text("added")
+        expect(verdict).to_be_visible()
+        page.click("text=Back to the path")
+        press(page, "", "3 of 3")
+
+        press(page, "1", "4 of 4")
+        page.click("text=All results")
+        page.click("text=Back to the path")
+        page.click("#undo")
+        press(page, "", "3 of 3")
+        press(page, "1", "4 of 4")
+        page.go_back()
+        press(page, "", "3 of 3")
+        press(page, "u", "2 of 2")
+
+        page.click("#expression")
+        press(page, "Escape u", "1 of 1")
+        page.goto("about:blank")
+
+
+def test_no_step_is_both_enabled_and_disabled(page):
+    def take(title, step):
+        page.click("#show-enabled")
+        page.locator("#choice-list button", has_text=title).first.click()
+        press(page, "", f"{step} of {step}")
+        page.click("#show-disabled")
+
+    def find_rows(text):
+        return page.locator("#choice-list .item", has_text=text)
+
+    with run_explorer(ROOT / "models" / "guide" / "quorum_reads.dsm") as url:
+        page.goto(url)
+        take("Replica.1 write", 1)
+        expect(find_rows("Replica.1 complete the quorum of Ack")).to_contain_text("2 more messages")
+        expect(find_rows("on Ack")).to_have_count(0)
+        take("Replica.3 read", 2)
+        take("Replica.2 on Read", 3)
+        expect(find_rows("Replica.2 on Read")).to_contain_text("needs a matching message")
+        take("partition", 4)
+        expect(find_rows("partition")).to_contain_text("needs a fault left in the budget")
         page.goto("about:blank")
 
 

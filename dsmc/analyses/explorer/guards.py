@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from contextlib import suppress
 from itertools import product
 from typing import TypeAlias
 
+from dsmc.analyses.explorer.rows import DisabledStep, StepName, merge_rows
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
+from dsmc.base.source import NOWHERE
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax.spans import join_lines
 from dsmc.ir import expr as x
@@ -20,10 +22,9 @@ from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
-from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System
+from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System, Variant
 from dsmc.traces.explanation.why import Condition, Names, Why, decide, is_bound
 from dsmc.traces.page.document import Data
-from dsmc.traces.page.trace_view import locate
 from dsmc.traces.record.changes import find_lock, shown
 from dsmc.traces.record.code import is_quotable
 from dsmc.traces.record.components import is_internal
@@ -52,22 +53,36 @@ _IMPLICIT = {
 _FLAGS = {
     "up": ("needs the node to be up", "needs the node to be down"),
     "paused": ("needs the node to be paused", "needs the node to resume"),
+    "slow": ("needs the node to be slow", "needs the node not to be slow"),
     "starting": ("has already run", "needs `on start` to run first"),
 }
 
 
-def list_disabled(system: System, world: World, enabled: Iterable[TracedStep]) -> list[Data]:
-    """Describe each disabled action instance. A process is listed only where it currently waits."""
+def list_disabled(
+    system: System,
+    world: World,
+    enabled: Iterable[TracedStep],
+    enabled_titles: Collection[tuple[int | None, str]],
+) -> list[Data]:
+    """Describe each disabled step. A process is listed only where it currently waits. See `merge_rows`."""
     enabled_arguments: dict[str, set[_Arguments]] = defaultdict(set)
+    enabled_names = set()
     for step in enabled:
         parameters = step.labels[: len(step.action.params)]
         enabled_arguments[step.action.name].add(tuple(value for _, value, _ in parameters))
+        names = {name: value for name, value, _ in step.labels}
+        enabled_names.add(_name_step(system, world, step.action, names))
 
-    distinct_rows: dict[str, Data] = {}
+    disabled: list[DisabledStep] = []
     for action in filter(_is_listed, system.actions):
         for row in _explain_action(system, world, action, enabled_arguments[action.name]):
-            distinct_rows[repr(row)] = row
-    return [*distinct_rows.values(), *_list_finished(system, world)]
+            # A message that can be collected may still be unable to complete its quorum.
+            is_completion = row.name in enabled_names and _takes_quorum(action)
+            if is_completion or action.origin.construct is Construct.LATE_QUORUM:
+                title = f"complete the quorum of {n.written(action.origin.receives)}"
+                row = row._replace(name=row.name._replace(title=title))
+            disabled.append(row)
+    return merge_rows([*disabled, *_list_finished(system, world)], enabled_names, enabled_titles)
 
 
 def _is_listed(action: Action) -> bool:
@@ -77,7 +92,7 @@ def _is_listed(action: Action) -> bool:
     """
     origin = action.origin
     if (
-        origin.is_interrupted
+        origin.whole
         or origin.construct is Construct.DETECTOR
         or origin.fault == MISCONFIGURE
         or find_instance(origin)
@@ -87,9 +102,24 @@ def _is_listed(action: Action) -> bool:
         map(_is_library_code, x.conjuncts(action.guard))
     ):
         return False
-    collects = any(isinstance(st, s.Mark) and st.text == "collected" for st in action.body)
-    is_variant = origin.fault or (collects and origin.construct is Construct.QUORUM)
-    return not (is_variant and find_receipt(action))
+    return not ((origin.fault or _only_collects(action)) and find_receipt(action))
+
+
+def _only_collects(action: Action) -> bool:
+    return any(isinstance(st, s.Mark) and st.text == "collected" for st in action.body)
+
+
+def _takes_quorum(action: Action) -> bool:
+    return any(map(_is_quorum_test, x.list_written_conjuncts(action.guard)))
+
+
+def _is_quorum_test(part: x.Expr) -> bool:
+    """Does a conjunct say that enough senders have been counted?"""
+    match part:
+        case x.Apply(Op.GE, (counted, _)) if not part.span.text:
+            folds = (e for e in x.walk(counted) if isinstance(e, x.Fold))
+            return any(fold.quantifier is x.Quantifier.SUM for fold in folds)
+    return False
 
 
 def _is_library_code(condition: x.Expr) -> bool:
@@ -98,34 +128,63 @@ def _is_library_code(condition: x.Expr) -> bool:
 
 def _explain_action(
     system: System, world: World, action: Action, enabled: set[_Arguments]
-) -> Iterator[Data]:
+) -> Iterator[DisabledStep]:
     """Yield a row for each choice of an action's arguments that is not among the `enabled` ones."""
     origin = action.origin
     try:
         instances = list(choices(world, action))
     except RangeError:  # listed as an enabled step that fails
         return
-    row: Data = {"fault": origin.kind is Kind.FAULT, "source": locate(origin.span)}
-    first_node = next((role.first for role in system.roles if role.name == origin.role), 0)
     position_tests = _list_position_tests(system, action)
-
-    if not instances and origin.kind is not Kind.FAULT:
-        row["conjuncts"] = [_make_conjunct(_explain_no_arguments(system, action), value=False)]
-        if position_tests:
-            for node in _find_waiting(system, world, action, position_tests):
-                yield row | {"lane": first_node + node, "title": origin.title}
-        else:
-            yield row | {"lane": None, "title": join(" ", [origin.role, origin.title])}
+    if origin.kind is not Kind.FAULT:
+        yield from _list_without_arguments(system, world, action, instances)
 
     for names in instances:
         if _is_enabled(action, names, enabled):
             continue
         if all(decide(test, world, names) for test in position_tests):
-            yield row | {
-                "lane": first_node + names[origin.node] if origin.node else None,
-                "title": _write_title(system, world, action, names),
-                "conjuncts": _explain_guard(system, world, action, names),
-            }
+            is_empty_queue = find_receipt(action) and not _find_message(
+                system, world, action, names
+            )
+            yield DisabledStep(
+                _name_step(system, world, action, names),
+                _explain_guard(system, world, action, names),
+                is_fault=origin.kind is Kind.FAULT,
+                lacks_message=bool(is_empty_queue),
+            )
+
+
+def _list_without_arguments(
+    system: System, world: World, action: Action, instances: list[Names]
+) -> Iterator[DisabledStep]:
+    """Yield a row for each node that an action has no instance for, such as one without a message."""
+    origin = action.origin
+    role = next((role for role in system.roles if role.name == origin.role), None)
+    position_tests = _list_position_tests(system, action)
+    titles: dict[int | None, str]
+    if role is None or not origin.node or not (instances or position_tests):
+        titles = {} if instances else {None: join(" ", [origin.role, origin.title])}
+    else:
+        nodes = _find_waiting(system, world, action, position_tests)
+        # A node that depends on a wide parameter is unknown, and may be any.
+        served = {names.get(origin.node) for names in instances}
+        idle = [] if None in served else [node for node in nodes if node not in served]
+        titles = {role.first + node: origin.title for node in idle}
+
+    conjuncts = [_make_conjunct(_explain_no_arguments(system, action), value=False)]
+    lacks_message = find_receipt(action) is not None
+    for lane, title in titles.items():
+        yield DisabledStep(
+            StepName(lane, title, origin.span), conjuncts, lacks_message=lacks_message
+        )
+
+
+def _name_step(system: System, world: World, action: Action, names: Names) -> StepName:
+    origin = action.origin
+    first_node = next((role.first for role in system.roles if role.name == origin.role), 0)
+    lane = first_node + names[origin.node] if origin.node in names else None
+    title = _find_message(system, world, action, names) or _write_title(action, names)
+    return StepName(lane, title, origin.span)
 
 
 def _list_position_tests(system: System, action: Action) -> list[x.Expr]:
@@ -149,6 +208,8 @@ def _explain_guard(system: System, world: World, action: Action, names: Names) -
     conjuncts = []
     for part in x.list_written_conjuncts(action.guard):
         conjunct = explain_conjunct(system, action.origin, part, world, names)
+        if conjunct and conjunct["value"] is False and _is_quorum_test(part):
+            conjunct = _count_missing(action, part, world, names)
         if conjunct and conjunct not in conjuncts:
             conjuncts.append(conjunct)
 
@@ -159,6 +220,15 @@ def _explain_guard(system: System, world: World, action: Action, names: Names) -
     elif all(values):
         conjuncts.append(_explain_body(system, world, action, names))
     return conjuncts
+
+
+def _count_missing(action: Action, test: x.Expr, world: World, names: Names) -> Data:
+    """Say how many senders a quorum has yet to hear. Its test counts the message that the step takes."""
+    assert isinstance(test, x.Apply)
+    counted, needed = (evaluate(side, world, names) for side in test.args)
+    missing = needed - counted + (1 if find_receipt(action) else 0)
+    messages = "message" if missing == 1 else "messages"
+    return _make_conjunct(f"needs {missing} more {messages} for its quorum", value=False)
 
 
 def _explain_body(system: System, world: World, action: Action, names: Names) -> Data:
@@ -203,7 +273,7 @@ def _find_waiting(
             yield index
 
 
-def _list_finished(system: System, world: World) -> Iterator[Data]:
+def _list_finished(system: System, world: World) -> Iterator[DisabledStep]:
     """Yield a row for each node whose process has stopped in all its threads."""
     for variable in Purpose.COUNTER.select(system.variables).values():
         assert variable.owner is not None
@@ -211,8 +281,8 @@ def _list_finished(system: System, world: World) -> Iterator[Data]:
         for lane, entry in enumerate(world.state[variable.name], variable.owner.first):
             counters = entry if isinstance(entry, tuple) else (entry,)
             if not any(counters):  # a stopped thread is at 0
-                row = {"fault": False, "source": None, "lane": lane, "title": title}
-                yield row | {"conjuncts": [_make_conjunct("has stopped", False)]}
+                conjuncts = [_make_conjunct("has stopped", False)]
+                yield DisabledStep(StepName(lane, title, NOWHERE), conjuncts)
 
 
 def explain_conjunct(
@@ -291,14 +361,19 @@ def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
     return f"needs another value of {', '.join(n.written(v.name) for v in variables)}"
 
 
-def _write_title(system: System, world: World, action: Action, names: Names) -> str:
-    """Name a step after the message that it receives, or else after its action and arguments."""
-    origin = action.origin
+def _find_message(system: System, world: World, action: Action, names: Names) -> str:
+    """Return the title of a step that takes a known message, and otherwise nothing."""
     if receipt := find_receipt(action):
         with suppress(RangeError, KeyError):  # the body computes the message
             sender, _, message = (evaluate(arg, world, names) for arg in receipt.args)
             _, _, content = receipt.args
             return f"on {show_message(content.type, message)} from {lanes(system)[sender].name}"
+    return ""
+
+
+def _write_title(action: Action, names: Names) -> str:
+    """Name a step after its action and its arguments."""
+    origin = action.origin
     arguments = ", ".join(
         f"{n.written(param.name)} = {show(param.type, names[param.name])}"
         for param in action.params
@@ -309,7 +384,8 @@ def _write_title(system: System, world: World, action: Action, names: Names) -> 
 
 def find_receipt(action: Action) -> s.Mark | None:
     """Return the step's own receipt. One after a send is forged, or that of a synchronous receiver."""
-    if action.origin.kind not in (Kind.HANDLER, Kind.FAULT):
+    is_slow_copy = Variant.SLOW in action.origin.variants
+    if action.origin.kind not in (Kind.HANDLER, Kind.FAULT) and not is_slow_copy:
         return None
     kinds = ("receive",) if action.origin.is_forgery else ("send", "receive")
     marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))

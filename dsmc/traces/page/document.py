@@ -86,6 +86,8 @@ def render_page(
         "diagram",
         "state",
         "panels",
+        "saving",
+        "place",
         "viewer",
         "results",
         "explorer" if live else "report",

@@ -7,12 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.findings import Finding
 from dsmc.histories.verdict import Undecided, Violated
 from dsmc.traces.page.document import Cell, Data, Section, list_violations, render_page
 from dsmc.traces.page.trace_view import view_drawing
-from dsmc.traces.render.frame import TOP
+from dsmc.traces.render.frame import TOP, frame
 from dsmc.traces.render.happenings import Happening, Happenings
 from dsmc.traces.render.history_svg import draw_body, list_reasons
 from dsmc.traces.render.history_text import format_headline, gloss_anomaly, word
@@ -78,6 +79,9 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
                 "row": row,
             }
         )
+    body = draw_body(happened, found, drawn)
+    title = found.explanation.sentence or format_headline(guarantee, found)
+    empty_frame = frame(replace(body, title=title, groups=()), [], reasons)
     omitted = f"{drawn.left_out:,} other {happened.noun}s are listed in the table but not drawn."
     times = ("from", "to") if happened.timed else ()
     return {
@@ -86,7 +90,7 @@ def _view_history(guarantee: str, happened: Happenings, found: Violated) -> Data
         "anomaly": found.explanation.sentence,
         "doc": omitted if drawn.left_out else "",
         "good": False,
-        "diagram": view_drawing(draw_body(happened, found, drawn), rows, drawn.width),
+        "diagram": view_drawing(body, empty_frame, rows, drawn.width),
         "reasons": reasons,
         "loop": None,
         "lanes": [f"session {name}" for name in lanes],

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from pathlib import PurePath
 from typing import TypeAlias
 
+from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
 from dsmc.ir import types as t
 from dsmc.ir.faults import BYZANTINE
@@ -17,14 +19,16 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.page.differences import Element, find_difference, join_elements
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_shared_budget, name_variable
+from dsmc.traces.page.queues import holds_items, list_contents
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.threads import count_threads, name_thread
-from dsmc.traces.render.diagram import draw_body
+from dsmc.traces.render.diagram import draw_body, frame_body
 from dsmc.traces.render.frame import TOP
 from dsmc.traces.render.layout import Layout
 from dsmc.traces.render.shapes import Drawing
 from dsmc.traces.render.svg import serialise
+from dsmc.traces.scenarios.export import name_scenario
 from dsmc.traces.story.build import build_full_story, build_story
 from dsmc.traces.story.decisions import add_arithmetic_lines
 from dsmc.traces.story.model import Story
@@ -50,6 +54,7 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     for variable in system.variables:
         if not variable.shown_at and (name := name_variable(variable)):
             variables[variable] = name_shared_budget(system, variable) or name
+    queues = list(filter(holds_items, system.variables))
     declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
     spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
@@ -61,6 +66,7 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     previous: list[_Content] = []
     for view, state, step in zip(steps, trace.states, trace.steps, strict=False):
         entries = [*_list_abstract(trace, step), *_list_entries(variables, state)]
+        entries += _list_queues(queues, state)
         entries += [(entry, values[step.number]) for entry, values in threads]
         current = [content for _, content in entries]
         view.update(_view_changes(previous, current))
@@ -68,10 +74,10 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
 
     operations = [{name: getattr(bar, name) for name in bar._fields} for bar in trace.operations]
     sources = {span.source.name: span.source.text for span in spans if span.source.name}
-    diagrams = {"diagram": _view_diagram(full), "story": None, "brief": None}
+    diagrams = {"diagram": _view_diagram(trace, full), "story": None, "brief": None}
     if short:
-        diagrams["story"] = _view_diagram(short)
-        diagrams["brief"] = _view_diagram(build_story(trace, Detail.BRIEF))
+        diagrams["story"] = _view_diagram(trace, short)
+        diagrams["brief"] = _view_diagram(trace, build_story(trace, Detail.BRIEF))
     return {
         "name": trace.name,
         **_view_header(trace, short or full),
@@ -118,7 +124,7 @@ def _view_header(trace: TraceData, story: Story) -> Data:
     }
 
 
-def _view_diagram(story: Story) -> Data:
+def _view_diagram(trace: TraceData, story: Story) -> Data:
     """Return a diagram. A step that is not drawn has no height, and lies where the next begins."""
     layout = Layout(story)
     tops = {middle: middle - 11 for middle in layout.ys.values()}
@@ -131,12 +137,34 @@ def _view_diagram(story: Story) -> Data:
         top = drawn.get(number, top)
         rows.append((top, bottoms[top] if number in drawn else top))
     nodes = sorted(story.lanes[lane].node for lane in story.order)
-    return view_drawing(draw_body(layout), rows[::-1], layout.right) | {"nodes": nodes}
+    body = draw_body(layout)
+    empty_frame = frame_body(trace, story, replace(body, groups=()))
+    return view_drawing(body, empty_frame, rows[::-1], layout.right) | {"nodes": nodes}
 
 
-def view_drawing(drawing: Drawing, rows: Sequence[tuple[float, float]], right: float = 0) -> Data:
-    """Return a diagram with the top and bottom of each step, and where its lanes end."""
-    return {"markup": serialise(drawing), "rows": rows, "head": TOP - 2, "right": right}
+def view_drawing(
+    body: Drawing, empty_frame: Drawing, rows: Sequence[tuple[float, float]], right: float
+) -> Data:
+    """Return a diagram with the top and bottom of each step, and where its lanes end.
+
+    The page shows the heading and the reasons as text. It puts the body into their frame only to save it.
+    """
+    return {
+        "markup": serialise(body),
+        "frame": serialise(empty_frame),
+        "offset": empty_frame.body_top,
+        "rows": rows,
+        "head": TOP - 2,
+        "right": right,
+    }
+
+
+def view_scenario(trace: TraceData, text: str) -> Data:
+    """Return an exported scenario, with the path at which its import finds the spec."""
+    assert trace.execution is not None
+    name = name_scenario(trace)
+    path = PurePath(trace.execution.system.file).with_name(f"{name}.dsm")
+    return {"scenario": text, "scenario_name": name, "scenario_path": os.path.normpath(path)}
 
 
 def view_step(trace: TraceData, step: Step) -> Data:
@@ -202,7 +230,8 @@ def _list_threads(trace: TraceData, system: System) -> Iterator[tuple[Data, list
             for number, thread in sorted(own.items()):
                 name = name_thread(thread, threads) if len(threads) > 1 else thread.title
                 contents = [_show_thread(system, counter, node, number, s) for s in trace.states]
-                yield {"lane": lane, "storage": counter.storage.value, "name": name}, contents
+                entry = {"lane": lane, "storage": counter.storage.value, "is_thread": True}
+                yield entry | {"name": name}, contents
 
 
 def _show_thread(
@@ -247,6 +276,14 @@ def _list_entries(variables: dict[Variable, str], state: Values) -> Iterator[tup
                 yield entry | row, [Element(shown(of.value, item))]
         else:
             yield entry | {"name": name}, [Element(shown(of, value))]
+
+
+def _list_queues(queues: Sequence[Variable], state: Values) -> Iterator[tuple[Data, _Content]]:
+    """Yield the rows with the contents of queues and topics."""
+    for queue in queues:
+        entry: Data = {"lane": None, "group": queue.subject, "storage": queue.storage.value}
+        for name, items in list_contents(queue, state[queue.name]):
+            yield entry | {"name": name}, items
 
 
 def _show_own(variable: Variable, of: Type, value: Value) -> _Content:

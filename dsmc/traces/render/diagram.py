@@ -57,6 +57,11 @@ def draw(trace: TraceData, detail: Detail = Detail.NORMAL) -> Drawing:
 
 def draw_layout(trace: TraceData, layout: Layout) -> Drawing:
     """Return the same diagram, for a caller that needs its layout too."""
+    return frame_body(trace, layout.story, draw_body(layout))
+
+
+def frame_body(trace: TraceData, story: Story, body: Drawing) -> Drawing:
+    """Put the heading of a trace above a drawing, and its explanation below."""
     source = f"spec {trace.spec}"
     if trace.model:
         source += f", model {trace.model}"
@@ -66,8 +71,6 @@ def draw_layout(trace: TraceData, layout: Layout) -> Drawing:
         source += f": {words.outcome(trace)}"
     elif trace.doc and trace.witness is None:
         source += f": {words.summarise(trace.doc)}"
-    story = layout.story
-    body = draw_body(layout)
     body = replace(body, title=story.title)
     return frame(body, [source], story.reasons, good=trace.is_good, context=story.context)
 

@@ -44,7 +44,7 @@ class Diagram {
   /** `drawing` comes from `view_drawing` in trace_view.py, and `viewer` receives the clicks. */
   constructor(viewer, drawing) {
     const { view } = viewer;
-    const picture = new DOMParser().parseFromString(drawing.markup, "image/svg+xml").documentElement;
+    const picture = parseSvg(drawing.markup);
     picture.querySelector("title")?.remove(); // it would be the tooltip of the whole diagram
 
     this.drawing = drawing;

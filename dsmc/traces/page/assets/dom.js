@@ -33,6 +33,20 @@ const clamp = (value, low, high) => Math.max(low, Math.min(high, value));
 const markCode = (text) => text.split("`").map((part, n) => (n % 2 ? html("code", {}, part) : part));
 const sentence = (text, style) => html("p", { class: style }, markCode(text));
 
+const parseSvg = (markup) => new DOMParser().parseFromString(markup, "image/svg+xml").documentElement;
+const encodeSvg = (markup) => `data:image/svg+xml,${encodeURIComponent(markup)}`;
+
+/** Shows a text in one of the bars below the header. An empty text hides the bar. */
+function setMessage(selector, text) {
+  fill($(selector), text);
+  $(selector).hidden = !text;
+}
+
+/** Sets the title of the browser's tab. */
+function nameTab(...parts) {
+  document.title = [...parts, "dsmc"].filter(Boolean).join(" · ");
+}
+
 function renderTable(head, rows) {
   const titles = head.map((title) => html("th", {}, title));
   return html("table", {}, html("tr", {}, titles), rows);
@@ -81,3 +95,8 @@ function bindKeys(actions) {
     action();
   });
 }
+
+// Esc leaves a field, so that the keys apply again.
+addEventListener("keyup", ({ key, target }) => {
+  if (key === "Escape" && target.matches("input, select")) target.blur();
+});

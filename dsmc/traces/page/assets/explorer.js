@@ -7,7 +7,8 @@ const CHOICE_PAGE = 100;
 const LAST_SHORTCUT = 9;
 
 const viewer = new Viewer(() => enqueue(inspectStep));
-const undoStack = [];
+/** For each change of the path, the address `before` it, and the `model` and the path `after` it. */
+const changes = [];
 const watches = new Set();
 let version; // of the files on the server
 let spec; // the description of the model; null while it has errors
@@ -20,11 +21,6 @@ let queue = Promise.resolve();
 function enqueue(task) {
   queue = queue.then(task).catch((error) => setMessage("#errors", error.message));
   return queue;
-}
-
-function setMessage(selector, text) {
-  fill($(selector), text);
-  $(selector).hidden = !text;
 }
 
 /** Asks the server about the current model. The answer has `errors` if the request failed there. */
@@ -107,19 +103,19 @@ async function loadModel() {
 }
 
 function showTabs() {
-  if (!results) {
-    fill($("#tabs"), muted("Checking…"));
-    return;
-  }
   const address = readAddress();
   const toggle = address.results
-    ? badge({ text: "‹ Back to the path" }, viewer.hash ?? makeAddress({ model: spec.model }))
+    ? badge({ text: "‹ Back to the path" }, makeAddress({ ...address, results: null }))
     : badge({ text: "All results" }, makeAddress({ ...address, results: "all" }));
-  fill($("#tabs"), toggle, renderTabs(results.sections[0], linkTo, findTrace(address)));
+  // The position in the path may have changed since the link was made.
+  if (!address.results) toggle.onclick = () => (toggle.href = `${viewer.hash}&results=all`);
+  const tabs = results ? renderTabs(results.sections[0], linkTo, findTrace(address)) : muted("Checking…");
+  fill($("#tabs"), toggle, tabs);
 }
 
 /** Shows what the address names: a path of a model, or the results of its check. */
 async function route() {
+  leavePlace();
   viewer.saveAddress();
   const { hash } = location;
   const address = readAddress();
@@ -136,16 +132,17 @@ async function route() {
   setMessage("#notice", isCut ? notice : "");
   setMessage("#errors", "");
   showTabs();
-  if (address.results && results) showResults(results, linkTo);
-  else showPath(view, address);
+  nameTab(address.results ? "Results" : view.name, spec.title);
+  if (!address.results) showPath(view, address);
+  else if (results) showResults(results, linkTo);
+  else replaceResults(sentence("Checking…", "muted"));
 }
 
 function showPath(view, address) {
-  const hasSteps = view.path.length > 1;
-  $("#undo").disabled = !hasSteps && undoStack.length === 0;
   $("#start").value = view.start + 1;
   choices = null;
-  viewer.show(view, spec.sources, { ...address, model: spec.model, results: null });
+  viewer.show(view, spec.sources, { ...address, model: spec.model });
+  updateUndo();
 }
 
 async function visit(hash) {
@@ -156,16 +153,33 @@ async function visit(hash) {
 
 const addressOf = (path) => makeAddress({ model: spec.model, path, hide: viewer.describePosition().hide });
 
-function changePath(path) {
-  undoStack.push(viewer.hash);
-  return visit(addressOf(path));
+/** Goes to the end of a path. If that is not the one that is shown, Undo can return. */
+async function changePath(path) {
+  const before = viewer.hash;
+  const shownPath = encodePath(viewer.view.path);
+  await visit(addressOf(path));
+  const after = encodePath(viewer.view.path);
+  if (after !== shownPath) changes.push({ before, model: spec.model, after });
+  updateUndo();
 }
 
-/** Restores the path before the last change. If there was none, removes the last step. */
+/** Returns the index of the last change that has led to the shown path, or -1. A link may lead there too. */
+function findLastChange() {
+  const shownPath = encodePath(viewer.view.path);
+  return changes.findLastIndex(({ model, after }) => model === spec.model && after === shownPath);
+}
+
+function updateUndo() {
+  $("#undo").disabled = viewer.view.path.length === 1 && findLastChange() < 0;
+}
+
+/** Restores the path that the shown one has replaced. If there is none, removes its last step. */
 function undo() {
-  if (undoStack.length > 0) return visit(undoStack.pop());
-  const shorterPath = encodePath(viewer.view.path.slice(0, -1));
-  return visit(addressOf(shorterPath));
+  if ($("#undo").disabled) return;
+  const index = findLastChange();
+  if (index < 0) return visit(addressOf(encodePath(viewer.view.path.slice(0, -1))));
+  const [{ before }] = changes.splice(index);
+  return visit(before);
 }
 
 /** Loads the choices and the values of the watched expressions, after the selected step. */
@@ -300,10 +314,7 @@ const shortcuts = { u: () => enqueue(undo) };
 for (let digit = 1; digit <= LAST_SHORTCUT; digit++) shortcuts[digit] = () => enqueue(() => takeChoice(digit - 1));
 bindKeys(shortcuts);
 
-addEventListener("hashchange", ({ oldURL }) => {
-  undoStack.push(new URL(oldURL).hash || "#");
-  enqueue(route);
-});
+addEventListener("hashchange", () => enqueue(route));
 document.body.classList.add("exploring");
 $("aside").prepend($("#explanation")); // the diagram shares its column with the choices
 

@@ -27,10 +27,12 @@ function findDefaultTrace({ sections, failures }) {
 
 /** Shows what the address names: a trace, or else the results. */
 function route() {
+  leavePlace();
   const address = readAddress();
   const trace = location.hash ? parseInt(address.trace) : findDefaultTrace(results);
   const view = results.views[trace];
   if (!view) {
+    nameTab(pageTitle);
     fill($("#title"), pageTitle);
     fill($("#tabs"));
     showResults(results, linkTo);
@@ -38,6 +40,7 @@ function route() {
   }
 
   const section = results.sections[view.section];
+  nameTab(view.name, section.title);
   fill($("#title"), section.title);
   fill($("#tabs"), badge({ text: "‹ All results" }, "#results"), renderTabs(section, linkTo, trace));
   reveal($("#tabs"), $("#tabs [aria-current=true]"), { margin: 2 });

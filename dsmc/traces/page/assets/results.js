@@ -13,7 +13,7 @@ function badge({ text, status, expected, qualified }, href, isCurrent) {
 }
 
 function renderFigure(alt, markup) {
-  return html("img", { class: "figure", alt, src: `data:image/svg+xml,${encodeURIComponent(markup)}` });
+  return html("img", { class: "figure", alt, src: encodeSvg(markup) });
 }
 
 /** Shows the failures, then the sections that need attention, and then the others. */
@@ -22,13 +22,18 @@ function showResults({ failures, sections, views }, linkTo) {
   const others = sections.filter(({ summary }) => summary.status !== "holds");
   const hasTally = sections.length > 1 && expected.length > 0;
   const hasRoomForAll = sections.length <= MAX_OPEN_SECTIONS;
-  fill($("#results"),
+  replaceResults(
     sections.length === 0 && sentence("Nothing was checked."),
     failures.length > 1 && sentence(`${failures.length} different failures`),
     failures.map((failure, index) => renderFailure(failure, views, linkTo, { isOpen: index === 0 })),
     hasTally && sentence(`${expected.length} of ${sections.length} as expected`),
     others.map((section) => renderSection(section, linkTo, { isOpen: true })),
     expected.map((section) => renderSection(section, linkTo, { isOpen: hasRoomForAll })));
+  returnToPlace();
+}
+
+function replaceResults(...children) {
+  fill($("#results"), children);
   $("#results").hidden = false;
   $("#viewer").hidden = true;
 }
@@ -48,7 +53,7 @@ function renderFailure(failure, views, linkTo, { isOpen }) {
   const model = failure.models.find((cell) => cell.view === failure.view);
   const caption = failure.models.length > 1 ? `The shortest run, in ${model.text}` : "The run";
   const href = linkTo(failure.view);
-  card.append(html("details", { open: isOpen ? "" : null },
+  card.append(renderFold(`${model?.text}: ${failure.problem}`, { isOpen },
     html("summary", {}, caption, " · ", html("a", { href }, "Step through it")),
     html("a", { href }, renderFigure(failure.headline, markup))));
   card.append(html("div", { class: "advice" }, view.advice?.map((line) => sentence(line))));
@@ -58,7 +63,7 @@ function renderFailure(failure, views, linkTo, { isOpen }) {
 function renderSection(section, linkTo, { isOpen }) {
   const qualified = section.rows.flat().some((cell) => cell.qualified);
   const rows = section.rows.map((cells) => html("tr", {}, cells.map((cell) => renderCell(cell, linkTo))));
-  return html("details", { open: isOpen ? "" : null },
+  return renderFold(section.title, { isOpen },
     html("summary", {}, html("h2", {}, section.title), badge({ ...section.summary, qualified })),
     rows.length > 0 && renderTable(section.head, rows),
     section.notes.map((note) => sentence(note, "muted")),

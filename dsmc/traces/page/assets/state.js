@@ -65,6 +65,21 @@ function renderNodeFault(state, lane) {
   return html("span", { class: "fault" }, state.byzantine.includes(lane) ? "Byzantine" : "down");
 }
 
+/** Returns the items in the order of their ranks, and otherwise in their own order. */
+const sortByRank = (items, rank) => [...items].sort((a, b) => rank(a) - rank(b));
+
+/** A variable that the step has changed comes first, then a thread that has moved, and then the rest. */
+function rankEntry(step, { index, is_thread: isThread }) {
+  if (!step.differences[index]) return 2;
+  return isThread ? 1 : 0;
+}
+
+/** A card ranks as its first entry. Among equals, that of the acting node comes first. */
+function rankCard(step, [key, entries]) {
+  const rank = Math.min(2, ...entries.map((entry) => rankEntry(step, entry)));
+  return key === step.lane ? rank - 0.5 : rank;
+}
+
 class StatePanel {
   constructor(view) {
     this.view = view;
@@ -74,11 +89,12 @@ class StatePanel {
     this.height = 0;
   }
 
-  /** Shows the state after the step with a number, and scrolls to what that step has changed. */
+  /** Shows the state after the step with a number, beginning with what that step has changed. */
   show(number, hiddenLanes) {
     const state = this.states[number];
+    const step = this.view.steps[number];
     const cards = [];
-    for (const [key, entries] of this.cards) {
+    for (const [key, entries] of sortByRank(this.cards, (card) => rankCard(step, card))) {
       // The group of a component has the name of its lane.
       const lane = typeof key === "number" ? key : this.view.lanes.indexOf(key);
       const hasContent = entries.length > 0 || state.down.includes(lane);
@@ -86,22 +102,17 @@ class StatePanel {
     }
 
     const panel = $("#state .scroll");
-    const { scrollTop } = panel;
     const partition = state.partition && html("p", { class: "badge unknown empty" }, `Partition: ${state.partition}`);
     fill($("#state h2"), number ? `State after step ${number}` : "Initial state");
     fill(panel, partition, html("div", { class: "cards" }, cards));
-    panel.scrollTop = scrollTop;
-
+    panel.scrollTop = 0;
     this.growToFit();
-    const firstChange = panel.querySelector(".acting :is(mark, del)") ?? panel.querySelector("mark, del");
-    reveal(panel, panel.querySelector(".acting"), { margin: 4 });
-    reveal(panel, firstChange, { margin: 8 });
   }
 
   renderCard(key, entries, number) {
     const step = this.view.steps[number];
     const state = this.states[number];
-    const rows = entries.map(({ name, storage, index }) => {
+    const rows = sortByRank(entries, (entry) => rankEntry(step, entry)).map(({ name, storage, index }) => {
       const difference = step.differences[index];
       const value = difference ? renderDifference(difference) : state.values[index];
       return [html("dt", { class: storage, title: storage }, name), html("dd", {}, value)];

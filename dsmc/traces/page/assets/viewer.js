@@ -23,14 +23,6 @@ function showHeader({ headline, anomaly, good, reasons, details = [], advice = [
   ]);
 }
 
-function showScenario({ scenario, scenario_name: name }) {
-  const href = `data:application/octet-stream,${encodeURIComponent(scenario)}`;
-  fill($("#scenario pre"), scenario);
-  $("#copy-scenario").onclick = (event) => copyText(event.target, scenario);
-  $("#download").onclick = () => html("a", { href, download: `${name}.dsm` }).click();
-  $("#scenario").showModal();
-}
-
 class Viewer {
   /** `onStep` is called whenever a step has been selected. */
   constructor(onStep = () => {}) {
@@ -47,6 +39,7 @@ class Viewer {
     $("#last").onclick = () => this.goTo(this.lastStep);
     $("#slider").oninput = (event) => this.goTo(Number(event.target.value));
     $("#link").onclick = (event) => copyText(event.target, new URL(this.hash, location.href).href);
+    for (const format of ["svg", "png"]) $(`#save-${format}`).onclick = () => savePicture(this, format);
     $("#show-help").onclick = () => $("#help").showModal();
     for (const detail of DETAILS) $(`#${detail}`).onclick = () => this.showDiagram(detail);
     for (const heading of document.querySelectorAll("aside h2")) {
@@ -87,6 +80,7 @@ class Viewer {
     this.hiddenLanes = new Set(address.hide?.split("-").map(Number));
     this.followed = view.messages[parseInt(address.message)];
 
+    if (!$("#results").hidden) scrollTo(0, 0);
     $("#results").hidden = true;
     $("#viewer").hidden = false;
     $("#source").hidden = Boolean(view.history);
