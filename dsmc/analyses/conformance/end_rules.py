@@ -187,6 +187,7 @@ class EndRules:
     def _find_unmet(self, state: State) -> y.Property | None:
         """Return a property that is violated if the system has come to rest in a state."""
         machine = self.machine
+        number: int
         for number, fails in machine.rest_deciders.items():
             if fails(state):
                 return machine.system.properties[number]

@@ -10,6 +10,7 @@ matching runs are searched, with every message in flight.
 from __future__ import annotations
 
 from collections.abc import Mapping
+from itertools import chain
 from typing import NamedTuple
 
 from dsmc.analyses.conformance.avoiding import avoid_violations
@@ -174,7 +175,7 @@ def _find_fair_cycle(outlooks: Mapping[State, Outlook]) -> State | None:
 
     for component in find_components(outlooks, list_targets):
         members = set(component)
-        steps = (step for state in component for step in outlooks[state].steps)
+        steps = chain.from_iterable(outlooks[state].steps for state in component)
         taken = {name_duty(step) for step in steps if get_target(step) in members}
         lasting = set.intersection(*(outlooks[state].duties for state in component))
         if lasting <= taken:

@@ -212,6 +212,11 @@ def _locate_violation(machine: PythonMachine, run: Replay, number: int) -> int:
             if find_bad_successor(before, [after]) >= 0:
                 return length
     elif isinstance(prop, y.Assertion):
+        # A single step, which has no positions, need not begin in an initial state.
+        is_whole = bool(run.positions) or not run.steps
+        at_start = machine.starts.get(run.states[0], ()) if is_whole else ()
+        if any(event.kind == "assert" and event.text == str(prop.number) for event in at_start):
+            return 0
         for length, step in enumerate(run.steps, 1):
             for kind, _, _, text in get_marks(step):
                 if kind == "assert" and text == str(prop.number):

@@ -391,6 +391,12 @@ class SystemChecker:
         place = _find_last_line(timeline, run, length)
         return Violation(prop.name, place, trace, waiver=next(waivers, ""))
 
+    @property
+    def has_properties(self) -> bool:
+        """Whether the spec states anything that a matching run can violate."""
+        stated = (prop for prop in self.system.properties if prop.span.text)
+        return self.judge is not None or any(not isinstance(prop, y.NoError) for prop in stated)
+
     def explain_bound(self, violated: Container[str]) -> str:
         """Return a doubt if a violated property only says that a bound of the spec is too low."""
         if any(limits_calls(prop) for prop in self.system.properties if prop.name in violated):

@@ -63,11 +63,12 @@ TWICE = "Bank charged, Bank charged"
         (THREAD, [1, 1, 1]),
         (MESSAGE, [1, 1, 1]),
         (MESSAGE + POLLING, [1, 1, 1]),
+        (THREAD.replace("charges +=", "sleep 3; charges +="), [0, 3, 1]),
         (TIMEOUT, [0, 3, 1]),
         (TIMEOUT + HEARTBEAT, [0, 3, 1]),
         (MESSAGE.replace("send", "either { skip } or { send") + " }", [0, 0, 0]),
     ],
-    ids=["thread", "message", "polling", "timeout", "heartbeat", "avoidable"],
+    ids=["thread", "message", "polling", "sleep", "timeout", "heartbeat", "avoidable"],
 )
 def test_the_steps_after_the_last_line_are_judged(exit_codes, code, codes):
     assert exit_codes(BANK % code, TWICE) == codes
@@ -221,6 +222,18 @@ def test_a_crash_after_the_last_line_of_an_id_counts_at_rest(check):
 def test_ids_do_not_each_spend_the_same_budget_after_their_last_lines(check):
     text = ORDERS + ONCE.replace("<= 1", "== 0") + "faults { lose Book at most 1 }"
     assert not check(text, MANY).passes
+
+
+def test_an_id_that_began_before_the_logs_leaves_its_properties_unknown(check):
+    lines = f"Bank charged early, {MANY}"
+    assert check(ORDERS, lines).passes
+    assert "began before them" in check(ORDERS + ONCE, lines).reason
+    assert check(ORDERS + ONCE, lines, partial=True).passes
+
+
+def test_an_assertion_of_the_start_is_judged(exit_codes):
+    text = "event began\nrole R { var n: 0..1 = 0\n start { emit began; assert n == 1 } }"
+    assert exit_codes(text, "R began") == [1, 1, 1]
 
 
 def test_a_doubt_that_blinds_a_guarantee_is_an_error(check):

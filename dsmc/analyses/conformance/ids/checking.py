@@ -502,6 +502,11 @@ class _Check:
         report = self._judge_properties(report, merger.judge.violating)
         if not report.violations:
             report = self._judge_ends(report, merger)
+        is_unjudged = self._skipped and self._single.has_properties and not self._single.partial
+        if is_unjudged and not report.violations:
+            name = self._name_id(min(self._skipped))
+            doubt = f"no property is judged for {name}, which began before them; give --partial"
+            report = replace(report, doubt=doubt)
         ids = sorted(self._split.ids)
         is_small = max(len(ids), self._spec.declared) <= _CLUSTER
         if is_small and report.conforms and report.explain_open_properties() and not self._skipped:

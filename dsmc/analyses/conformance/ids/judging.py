@@ -100,7 +100,7 @@ class EndJudge:
 
         observed = self._single.observe(run)
         if observed is None:
-            return True  # the report has a violation, or an unchecked guarantee
+            return False
         checker, run = observed
         # A script stops before the later lines without an id, so it owes none of them.
         every_action = range(len(checker.system.actions))
