@@ -252,7 +252,6 @@ class _Report:
         from dsmc.base.diagnostics import Mistakes
         from dsmc.base.limits import enforce
         from dsmc.histories.budget import LIMITS, describe_limit
-        from dsmc.reports.json import mistakes_as_data
 
         total = None if seconds is None or "all" in guarantees else seconds * len(guarantees)
         remaining = list(guarantees)
@@ -276,6 +275,8 @@ class _Report:
         except LIMITS as error:
             self._report_limit(remaining, describe_limit(error))
         except Mistakes as mistakes:
+            from dsmc.reports.json import mistakes_as_data  # slow to import
+
             self.codes.add(MISTAKE)
             self.data |= mistakes_as_data(self._file, mistakes)
             complain(mistakes)

@@ -4,19 +4,21 @@ from __future__ import annotations
 
 import functools
 from collections.abc import Hashable, Iterable, Iterator, Sequence
+from itertools import islice
 from typing import NamedTuple
 
+from dsmc.base.caching import cached_property
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, overtime
 from dsmc.histories.budget import LIMITS, Budget, describe_limit
-from dsmc.histories.declarations import Subject
+from dsmc.histories.declarations import Need, Subject
 from dsmc.histories.declarations.events import modify_order
 from dsmc.histories.events.broadcasts import BroadcastJudge, Groups
 from dsmc.histories.events.commits import CommitJudge
 from dsmc.histories.events.findings import Anomaly, EventFinding, explain, name_ids
 from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_defaults
 from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome, translate_event
-from dsmc.histories.events.notes import HINT_STATES, list_notes, suggest_skew
+from dsmc.histories.events.notes import HINT_STATES, list_notes, note_slips, suggest_skew
 from dsmc.histories.events.readings import check_excuses, select_readings
 from dsmc.histories.events.sagas import SagaJudge
 from dsmc.histories.fitting import normalise
@@ -29,6 +31,8 @@ from dsmc.histories.vacuity import explain_vacuity
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
 _UNFINISHED = "work is left. Give --complete if none was to follow, or else --partial"
+#: Most needs of a guarantee are met within this many events.
+_FIRST_EVENTS = 200
 
 
 class _Status(NamedTuple):
@@ -66,6 +70,10 @@ class RecordedEvents:
         self.recording = recording
         self._assumptions = assumptions
         self._groups = Groups(recording, assumptions)
+        #: What the guarantees share: a number for each shape, the number of each id, and the vacuities.
+        self._shape_numbers: dict[Hashable, int] = {}
+        self._shapes: dict[Value, int] = {}
+        self._vacuities: dict[Need, str] = {}
         _check_assumptions(recording, assumptions)
 
     def select(self, words: Sequence[str]) -> list[Guarantee]:
@@ -122,9 +130,8 @@ class RecordedEvents:
         make_judge = functools.partial(self._make_judge, guarantee, budget)
         try:
             with enforce(seconds):
-                notes = list_notes(self.recording, guarantee, self._assumptions)
-                needs = modify_order(guarantee.declaration, guarantee.modifiers).needs
-                vacuity = explain_vacuity(needs, self._observe)
+                notes = [*self._slips, *list_notes(self.recording, guarantee, self._assumptions)]
+                vacuity = self._explain_vacuity(guarantee)
                 judge = make_judge(self._assumptions)
                 for id, status in self._classify(judge, guarantee, budget):
                     if status.anomaly in anomalies:
@@ -164,11 +171,29 @@ class RecordedEvents:
                 vacuity=vacuity,
             )
 
+    @cached_property
+    def _slips(self) -> list[str]:
+        return note_slips(self.recording, self._assumptions)
+
+    def _explain_vacuity(self, guarantee: Guarantee) -> str:
+        for need in modify_order(guarantee.declaration, guarantee.modifiers).needs:
+            if need not in self._vacuities:
+                self._vacuities[need] = explain_vacuity([need], self._observe)
+            if self._vacuities[need]:
+                return self._vacuities[need]
+        return ""
+
     def _observe(self) -> Iterator[Iterable[HistoryEvent]]:
-        """Yield the events of each id, with every send before its deliveries."""
+        """Yield the events of each id, with every send before its deliveries.
+
+        The beginning of a long run comes first, as a run of its own, so that the rest is seldom read.
+        """
         for id, events in self.recording.by_id.items():
-            is_broadcast = self.recording.subject is Subject.BROADCAST
-            yield map(translate_event, self._groups.prepare(id).order if is_broadcast else events)
+            if self.recording.subject is Subject.BROADCAST:
+                events = self._groups.prepare(id).order
+            if len(events) > _FIRST_EVENTS:
+                yield map(translate_event, islice(events, _FIRST_EVENTS))
+            yield map(translate_event, events)
 
     def _make_judge(
         self,
@@ -194,10 +219,19 @@ class RecordedEvents:
         known: dict[Hashable, _Status] = {}
         for id in self.recording.by_id:
             budget.spend()
-            shape = judge.find_shape(id)
+            shape = self._find_shape(judge, id)
             if shape not in known:
                 known[shape] = self._interpret(judge.judge(id), guarantee)
             yield id, known[shape]
+
+    def _find_shape(self, judge: Judge, id: Value) -> Hashable:
+        """The shape of a saga or a transaction is costly, and the same for all guarantees."""
+        if self.recording.subject is Subject.BROADCAST:
+            return judge.find_shape(id)
+        if id not in self._shapes:
+            numbers = self._shape_numbers
+            self._shapes[id] = numbers.setdefault(judge.find_shape(id), len(numbers))
+        return self._shapes[id]
 
     def _interpret(self, outcome: Outcome, guarantee: Guarantee) -> _Status:
         declaration = guarantee.declaration

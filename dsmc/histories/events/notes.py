@@ -23,9 +23,8 @@ _HINT_SECONDS = 5.0
 HINT_STATES = 1000
 
 
-def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> list[str]:
-    """Return the notes that belong to any verdict on a guarantee."""
-    subject = recording.subject
+def note_slips(recording: Events, assumptions: Assumptions) -> list[str]:
+    """Return the notes on the input, which belong to every verdict."""
     notes = []
     for names in (recording.nodes, recording.by_id):
         if twins := _find_similar_names(names):
@@ -37,7 +36,13 @@ def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions
             f"a node's times contradict the order of its lines in {name_ids(ids)}; the lines count,"
             ' so sort them, or give each process a "session" of its own'
         )
+    return notes
 
+
+def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> list[str]:
+    """Return what any verdict on a guarantee takes for granted."""
+    subject = recording.subject
+    notes = []
     if guarantee.declaration.name == "all_or_compensated":
         if not assumptions.steps:
             notes.append("without --steps, a step that no saga performs goes unnoticed")

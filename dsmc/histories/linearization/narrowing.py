@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import reduce
 
 from dsmc.base.frozen import replace
-from dsmc.histories.budget import Budget, Exhausted
+from dsmc.histories.budget import Budget
 from dsmc.histories.linearization.blocks import Impossible
 from dsmc.histories.linearization.lazily import COLLECTIONS, found_at_once
 from dsmc.histories.linearization.linearizability import Search, Stuck
@@ -14,7 +14,8 @@ from dsmc.histories.linearization.sets import share_states
 from dsmc.histories.model import PENDING, Operation, Status, Value
 from dsmc.histories.objects import ILLEGAL, Specification
 
-_SECONDS = 3.0  # for looking at every order that gets far
+#: The slices of a search for looking at every order that gets far. Halving is quicker beyond that.
+_MOST_SLICES = 6
 _SMALL = (
     100  # operations; the states of larger sets, queues and counters are too costly to enumerate
 )
@@ -27,14 +28,12 @@ def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budge
     """
     if spec.name in (*COLLECTIONS, "counter") and len(operations) > _SMALL:
         return _first(spec, operations, budget)
-    try:
-        found = decided(
-            Search(spec, operations, foresight=False), Budget(min(_SECONDS, budget.left / 2))
-        )
-    except Exhausted:
-        return _first(spec, operations, budget)
-    assert isinstance(found, Stuck)
-    return found
+    search = Search(spec, operations, foresight=False)
+    for _ in range(_MOST_SLICES):
+        if (found := search.advance(budget)) is not None:
+            assert isinstance(found, Stuck)
+            return found
+    return _first(spec, operations, budget)
 
 
 def start_search(spec: Specification, operations: Sequence[Operation]) -> Search:
