@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import zlib
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -25,6 +26,8 @@ from dsmc.histories.model import (
 )
 
 _LONGEST = 60
+#: What is shown of a longer text: its first and last characters, and those around a difference.
+_HEAD, _TAIL, _AROUND = 18, 32, 16
 #: The absent value and the separator of elements. Recorded histories use those of EDN.
 _NOTATION = ContextVar("notation", default=("nil", " "))
 _SPEC_NOTATION = ("none", ", ")
@@ -40,20 +43,34 @@ def use_spec_notation() -> Iterator[None]:
         _NOTATION.reset(token)
 
 
-def value(one: Any) -> str:
-    """A value as a client would write it; of a long text the end, where what is new stands.
+def value(one: Any, others: Iterable[Any] = ()) -> str:
+    """A value as a client would write it. A long text keeps its ends, and where it differs from `others`.
 
-    A long set keeps both ends, which show the range of its elements.
+    A checksum stands for what is left out, so that values which differ are never written alike.
     """
-    text = _value(one)
+    text = write_whole(one)
     if len(text) <= _LONGEST or _NOTATION.get() == _SPEC_NOTATION:
         return text
-    if isinstance(one, frozenset):
-        start, _, _ = text[: _LONGEST // 2].rpartition(" ")
-        _, _, end = text[-_LONGEST // 2 :].partition(" ")
-        if start and end:
-            return f"{start} … {end}"
-    return f"…{text[1 - _LONGEST :]}"
+    head, tail = text[:_HEAD], text[-_TAIL:]
+    if isinstance(one, frozenset):  # no element is cut in two, if that can be avoided
+        head = head[: head.rfind(" ") + 1] or head
+        tail = tail[max(tail.find(" "), 0) :]
+    checksum = f"‹{zlib.crc32(text.encode(errors='replace')):08x}›"
+
+    other_texts = set(map(write_whole, others)) - {text}
+    agreeing = max((_count_agreeing(text, other) for other in other_texts), default=0)
+    if len(head) <= agreeing < len(text) - len(tail):
+        difference = text[max(agreeing - _AROUND, len(head)) : agreeing + _AROUND]
+        return f"{head}…{difference}…{checksum}…{tail}"
+    return f"{head}…{checksum}…{tail}"
+
+
+def _count_agreeing(text: str, other: str) -> int:
+    """Return how many characters two texts have in common at their start."""
+    for position, (ours, theirs) in enumerate(zip(text, other, strict=False)):
+        if ours != theirs:
+            return position
+    return min(len(text), len(other))
 
 
 def sort_values(values: Iterable[Any]) -> list[Any]:
@@ -65,10 +82,11 @@ def sort_values(values: Iterable[Any]) -> list[Any]:
             numbers.append(one)
         else:
             others.append(one)
-    return [*sorted(numbers), *sorted(others, key=_value)]
+    return [*sorted(numbers), *sorted(others, key=write_whole)]
 
 
-def _value(one: Any) -> str:
+def write_whole(one: Any) -> str:
+    """A value as a client would write it, however long."""
     absent, separator = _NOTATION.get()
     match one:
         case None:
@@ -76,20 +94,22 @@ def _value(one: Any) -> str:
         case bool():
             return str(one).lower()
         case Truth():
-            return _value(one.value)
+            return write_whole(one.value)
         case tuple():
-            return f"[{separator.join(map(_value, one))}]"
+            return f"[{separator.join(map(write_whole, one))}]"
         case frozenset():
-            return f"{{{separator.join(map(_value, sort_values(one)))}}}"
+            return f"{{{separator.join(map(write_whole, sort_values(one)))}}}"
         case dict():
-            return f"{{{', '.join(f'{_value(k)} {_value(v)}' for k, v in one.items())}}}"
+            return f"{{{', '.join(f'{write_whole(k)} {write_whole(v)}' for k, v in one.items())}}}"
         case Fraction():
             decimal = Decimal(one.numerator) / one.denominator
             return str(decimal if decimal == one else one)
         case Name():
             return str(one)
         case str():
-            return one if one.isidentifier() else f'"{show_controls(one)}"'
+            is_reserved = one in ("nil", "true", "false") and _NOTATION.get() != _SPEC_NOTATION
+            is_plain = one.isidentifier() and not is_reserved
+            return one if is_plain else f'"{show_controls(one)}"'
         case _:
             return str(one)
 

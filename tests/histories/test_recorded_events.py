@@ -93,6 +93,46 @@ def test_a_missing_compensation_needs_no_long_search(check, monkeypatch, pause):
     assert len(extended) < 1000
 
 
+@pytest.mark.parametrize("place", [0, 50, 100], ids=["start", "middle", "end"])
+def test_long_messages_show_where_they_differ(check, place):
+    first, second = ("x" * place + name + "x" * (100 - place) for name in ("first", "other"))
+    sends = [make_row("a", "send", first), make_row("a", "send", second)]
+    deliveries = [make_row("b", "deliver", second), make_row("b", "deliver", first)]
+    text = flatten(check([*sends, *deliveries], "-g", "fifo_order").stdout)
+    assert "first" in text
+    assert "other" in text
+    earlier, later = re.search(r"b delivered (\S+) before ([^\s,]+)", text).groups()
+    assert earlier != later.rstrip(".")
+
+
+def test_late_times_are_printed_exactly(check):
+    text = check(with_times(EARLY_END, 0, 1_209_600, 1_209_604, 1_209_602.5)).stdout
+    assert "+1209600 s" in text
+    assert "+1209602.5 s" in text
+
+
+def test_json_has_the_whole_id(check):
+    id = "order" * 30
+    rows = [make_row("a", "vote", False, id=id), make_row("a", "decide", True, id=id)]
+    (report,) = json.loads(check(rows, "-g", "atomicity", "--json").stdout)
+    assert report["guarantees"][0]["failing_keys"] == [id]
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        '{"session": "a", "f": "deliver", "arg": %s}',
+        '{"session": "a", "f": "read", "result": %s, "invoked": 1, "returned": 2}',
+    ],
+    ids=["event", "operation"],
+)
+@pytest.mark.parametrize(("depth", "code"), [(190, 1), (400, 2)])
+def test_a_deeply_nested_value_is_judged_or_refused(check, line, depth, code):
+    result = check(line % ("[" * depth + "]" * depth))
+    assert result.exit_code == code
+    assert ("nested too deeply" in result.output) == (code == 2)
+
+
 def test_the_shipped_recording():
     recording = read_events(SHIPPED)
     verdict = decide(recording, "all_or_compensated", steps=["reserve", "charge", "ship"])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
 from typing import NamedTuple
 
 from dsmc.base.frozen import replace
@@ -62,13 +63,14 @@ def explain(recording: Events, id: Value, outcome: Outcome) -> Anomaly:
 
     listed = numbered if len(numbered) <= _MOST_LISTED else [n for n in cited if n in numbered]
     start = min((event.time for event in outcome.order if event.time is not None), default=0)
+    values = [numbered[number].value for number in listed]
     citations = []
     for number in listed:
         event = numbered[number]
         line, _ = recording.source.position(event.offset)
-        text = f"{event.node}: {describe_event(event)}"
+        text = f"{event.node}: {describe_event(event, values)}"
         if event.time is not None:
-            text += f" at +{(event.time - start) / 1e9:.6g} s"
+            text += f" at +{Decimal(event.time - start).scaleb(-9).normalize():f} s"
         if number == culprit:
             text += "  ← the violation"
         citations.append(Citation(number, text, line, f"line {line}"))
@@ -106,15 +108,16 @@ def _list_transfers(numbered: Mapping[int, Event]) -> Iterator[Reason]:
             )
 
 
-def describe_event(event: Event) -> str:
-    """Return an event as in a spec, such as `step(charge)`."""
+def describe_event(event: Event, others: Sequence[Value] = ()) -> str:
+    """Return an event as in a spec, such as `step(charge)`. It shows how its value differs from `others`."""
     if event.value is None:
         return event.method
     if event.method == "end" and isinstance(event.value, tuple):
         return f"end({', '.join(map(words.value, event.value))})"
+    argument = words.value(event.value, others)
     if event.destinations is not None:
-        return f"send({words.value(event.value)}, to: {words.value(event.destinations)})"
-    return f"{event.method}({words.value(event.value)})"
+        return f"send({argument}, to: {words.value(event.destinations)})"
+    return f"{event.method}({argument})"
 
 
 def name_ids(ids: Sequence[Value]) -> str:

@@ -60,7 +60,8 @@ _TOKEN = re.compile(
     | (?P<tag>\#(?!')[^\s,()\[\]{}";#]+) | (?P<atom>[^\s,()\[\]{}";\\^]+)""",
     re.VERBOSE | re.DOTALL,
 )
-_DEEPEST = 200
+#: The most levels of nesting in a value. Deeper ones would overflow the stack when they are printed.
+DEEPEST = 200
 _CLOSER = {"(": ")", "[": "]", "{": "}"}
 _WORDS = {
     "nil": None, "true": Truth.TRUE, "false": Truth.FALSE,
@@ -133,8 +134,8 @@ class _Reader:
 
     def _take(self, kind: str, word: str, at: int) -> None:
         if kind == "open":
-            if len(self._open) == _DEEPEST:
-                refuse(self._source, at, f"brackets are nested more than {_DEEPEST} levels deep")
+            if len(self._open) == DEEPEST:
+                refuse(self._source, at, f"brackets are nested more than {DEEPEST} levels deep")
             self._open.append((word, at, self._items, self._has_dropped))
             self._items, self._has_dropped = [], False
         elif kind == "close":

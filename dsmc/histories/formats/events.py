@@ -21,7 +21,7 @@ from dsmc.base.timestamps import DEFAULT_DATE, count_nanoseconds, find_divisor, 
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.model import FAILURES, METHODS, NOUNS, Event, Events
 from dsmc.histories.formats import jsons
-from dsmc.histories.formats.edn import Map
+from dsmc.histories.formats.edn import DEEPEST, Map
 from dsmc.histories.formats.json_lines import ANNOTATIONS
 from dsmc.histories.formats.mistakes import UNFIT, UNREADABLE, refuse, span_line
 from dsmc.histories.model import Name, Truth, Value
@@ -257,12 +257,14 @@ def _describe_argument(method: str) -> str:
             return "it is a value that identifies the message"
 
 
-def _freeze(value: Any) -> Value:
+def _freeze(value: Any, depth: int = 0) -> Value:
     """Return a JSON value as one that can be hashed, and in which `true` differs from 1."""
+    if depth > DEEPEST:
+        raise RecursionError
     if isinstance(value, list):
-        return tuple(map(_freeze, value))
+        return tuple(_freeze(element, depth + 1) for element in value)
     if isinstance(value, dict):
-        return Map({key: _freeze(field) for key, field in value.items()})
+        return Map({key: _freeze(field, depth + 1) for key, field in value.items()})
     return Truth(value) if isinstance(value, bool) else value
 
 

@@ -10,7 +10,7 @@ from typing import Any
 from dsmc.base.interpreter import parse_integer
 from dsmc.base.limits import poll, polled
 from dsmc.base.source import Source
-from dsmc.histories.formats.edn import Map, describe_duplicate, join_surrogates
+from dsmc.histories.formats.edn import DEEPEST, Map, describe_duplicate, join_surrogates
 from dsmc.histories.formats.mistakes import refuse
 from dsmc.histories.formats.numbers import parse_decimal, parse_float
 from dsmc.histories.model import Truth
@@ -137,18 +137,23 @@ def _after_space(text: str, at: int) -> int:
     return found.end()
 
 
-def _convert(source: Source, value: Any, braces: Iterator[int]) -> Any:
+def _convert(source: Source, value: Any, braces: Iterator[int], depth: int = 0) -> Any:
     """Arrays become tuples, Booleans `Truth`, and objects (decoded as tuples of pairs) maps."""
+    if depth > DEEPEST:
+        raise RecursionError
     if isinstance(value, str):
         return value if value.isascii() else join_surrogates(value)
     if isinstance(value, list):
-        return tuple(_convert(source, one, braces) for one in polled(value))
+        return tuple(_convert(source, one, braces, depth + 1) for one in polled(value))
     if isinstance(value, bool):
         return Truth(value)
     if not isinstance(value, tuple):
         return value
     at = next(braces)
-    fields = {_convert(source, key, braces): _convert(source, one, braces) for key, one in value}
+    fields = {
+        _convert(source, key, braces): _convert(source, one, braces, depth + 1)
+        for key, one in value
+    }
     made = Map(_without_colons(fields))
     if len(made) < len(value):
         refuse(source, at, describe_duplicate([_word(key) for key, _ in value]))

@@ -177,8 +177,8 @@ def _explain_as_data(explanation: Explanation) -> dict[str, Any]:
         "name": explanation.breach.name if explanation.breach else None,
         "summary": explanation.sentence or None,
         "lines": [{"id": one.id, "line": one.line} for one in explanation.citations],
-        "failing_keys": [words.value(key) for key, _ in explanation.failing],
-        "undecided_keys": [words.value(key) for key in explanation.undecided],
+        "failing_keys": [words.write_whole(key) for key, _ in explanation.failing],
+        "undecided_keys": [words.write_whole(key) for key in explanation.undecided],
     }
 
 
