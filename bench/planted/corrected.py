@@ -70,7 +70,8 @@ CORRECTED = {
         Skip("traces.runs.alike", "_Queue.begins_with_merged", "False"),
     ),
     "0.13.0: a log lets a merged copy vanish": Fault(
-        "frontend/test_merged_copies.py::test_a_log_sees_every_copy[vanished]",
+        "frontend/test_merged_copies.py"
+        "::test_a_violation_is_not_reported_on_a_run_in_which_a_copy_vanishes",
         Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),
     ),
     "0.13.0: a corrupted copy always arrives before its original": Fault(

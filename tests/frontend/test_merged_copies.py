@@ -122,6 +122,12 @@ def test_a_log_sees_every_copy(spec, tmp_path, network, faults, total, verdict):
     assert report.verdict.value == verdict
 
 
+def test_a_violation_is_not_reported_on_a_run_in_which_a_copy_vanishes(spec, tmp_path):
+    lines = [{"node": "Shop", "event": "sent"}, {"node": "Bank", "event": "total", "n": 1}]
+    text = write_shop("fifo") + "invariant unpaid { Bank.cash == 0 }"
+    assert check_logs(spec(text), write_log(tmp_path, lines), complete=True).verdict == "diverges"
+
+
 #: The first `Pay` can be duplicated, but its copy cannot stand for one of those behind `Close`.
 TWO_BATCHES = """network fifo
 message Pay
@@ -188,20 +194,27 @@ role Shop {{
   }}
 }}
 role Bank {{ on Pay(order) {{ emit paid(order) }} }}
-faults {{ duplicate Pay }}
+faults {{ duplicate Pay; {fault} }}
 """
 
 
-@pytest.mark.parametrize("sends", [1, 2])
-def test_complete_logs_do_not_pass_if_a_merged_copy_leaves_work(spec, tmp_path, sends):
+@pytest.mark.parametrize(
+    ("sends", "fault", "passes"),
+    [(1, "", True), (2, "", False), (2, "lose Pay", True), (2, "lose Pay at most 0", False)],
+)
+def test_complete_logs_do_not_pass_if_a_merged_copy_leaves_work(
+    spec, tmp_path, sends, fault, passes
+):
     lines = [
         {"node": "Shop", "event": "placed", "order": "a"},
         {"node": "Bank", "event": "paid", "order": "a"},
     ]
     report = check_logs(
-        spec(ORDERS_PAID.format(sends=sends)), write_log(tmp_path, lines), complete=True
+        spec(ORDERS_PAID.format(sends=sends, fault=fault)),
+        write_log(tmp_path, lines),
+        complete=True,
     )
-    assert report.passes == (sends == 1)
+    assert report.passes == passes
 
 
 @pytest.mark.parametrize(

@@ -24,7 +24,6 @@ from dsmc.analyses.conformance.moves import REACTIONS, find_plain_bags, is_loss
 from dsmc.analyses.conformance.raw import (
     RawMark,
     get_action_number,
-    get_kind,
     get_labels,
     get_marks,
     get_target,
@@ -169,10 +168,11 @@ class EndRules:
         losses = [
             step for step in self._list_silent(self._losses, state) if self.allows(state, step)
         ]
-        if self._may_spend:
-            return losses
-        variables = without_bags(state, self._bags)
-        return [step for step in losses if without_bags(get_target(step), self._bags) == variables]
+        return [step for step in losses if self._may_spend or self._is_free(state, step)]
+
+    def _is_free(self, state: State, loss: RawStep) -> bool:
+        """Does a loss spend no budget?"""
+        return without_bags(get_target(loss), self._bags) == without_bags(state, self._bags)
 
     def _list_silent(self, numbers: Iterable[int], state: State) -> Iterator[RawStep]:
         for number in numbers:
@@ -221,6 +221,16 @@ class EndRules:
         return Replay(states, run.positions, run.steps)
 
     def drops_copies(self, run: Replay) -> bool:
-        """Return whether a run merges identical messages that no fault can lose, and so lacks their work."""
-        marks = (mark for step in run.steps for mark in get_marks(step))
-        return not self._losses and any(get_kind(mark) == "merge" for mark in marks)
+        """Return whether a run lacks the work of a merged copy that may not just have been lost."""
+        for _, _, marks, target in run.steps:
+            for kind, message, _, _ in marks:
+                if kind == "merge" and not self._can_lose_freely(target, message):
+                    return True
+        return False
+
+    def _can_lose_freely(self, state: State, message: tuple[Any, ...]) -> bool:
+        for loss in self._list_silent(self._losses, state):
+            is_of_message = any(values == message for _, values, _, _ in get_marks(loss))
+            if is_of_message and self._is_free(state, loss):
+                return True
+        return False
