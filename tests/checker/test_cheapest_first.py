@@ -2,7 +2,7 @@
 
 import pytest
 
-from dsmc import Options, load
+from dsmc import Options, Reductions, load
 from dsmc.checker.api import check, check_design
 from dsmc.frontend import lower as lowering
 
@@ -70,3 +70,16 @@ def test_stuck_states_are_sought_in_the_system_of_the_check(spec, monkeypatch):
     monkeypatch.delattr("dsmc.checker.strategies.stuck.verdicts.lower")
     report = check_text(spec, COUNTERS + "invariant bounded { a + b <= 120 }")
     assert report.result("done").word == "holds"
+
+
+@pytest.mark.parametrize(("premise", "is_searched"), [("a > 3", False), ("a == 400", True)])
+def test_a_premise_is_searched_for_only_if_random_runs_miss_it(spec, premise, is_searched):
+    text = f"""role Peer[2] {{ var n: 0..1 = 0; action count when n < 1 {{ n += 1 }} }}
+var a: 0..400 = 0
+action climb when a < 400 {{ a += 1 }}
+invariant sane {{ {premise} implies forall p in Peer: p.n + a > 0 }}"""
+    (job,) = load(spec(text))
+    report = check(job, Options(threads=1, reductions=Reductions(after=0)))
+    assert report.statistics.applied
+    assert not report.result("sane").is_qualified
+    assert any("vacuity" in attempt.variant for attempt in report.attempts) == is_searched
