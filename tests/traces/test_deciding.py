@@ -249,7 +249,7 @@ role Shop {
   }
 }
 guarantee all_or_compensated(s)""")
-    assert list_labels(trace) == ["begin", "step 1", "end"]
+    assert list_labels(trace) == ["begin", "step 1", "rows[1] = true", "end"]
 
 
 def test_every_label_of_a_call_names_its_request(explain):

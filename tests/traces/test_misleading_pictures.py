@@ -188,7 +188,9 @@ def test_a_message_that_would_only_make_up_for_a_lost_update_is_not_blamed():
 
 def test_a_brief_picture_has_the_results_of_conditional_puts():
     source = find_trace(LOSER_UNLOCKS).render("mermaid")
-    assert re.findall(r"put 1 if … → (\w+)", source) == ["true", "false", "true"]
+    puts = re.findall(r"->>\w+: \d+\. (put .*)", source.replace("<br/>", " "))
+    assert [put.endswith(": no effect") for put in puts] == [False, True, False]
+    assert all(" if " in put for put in puts)
     assert re.findall(r"values\[1\] = (\S+)", source) == ["Worker.1", "absent", "Worker.2"]
 
 

@@ -30,15 +30,21 @@ invariant fenced { Client.done implies 1 in fences.rows }
 """
 
 
-def list_labels(trace):
-    arrows = build_story(trace, Detail.BRIEF).arrows
+def list_labels(trace, detail):
+    arrows = build_story(trace, detail).arrows
     return [arrow.forms[0] for arrow in arrows if arrow.forms]
 
 
 def test_a_shortened_label_keeps_the_transaction_and_marks_an_omitted_value(checked):
-    labels = list_labels(checked(ROLLED_BACK).result("fenced").trace)
+    labels = list_labels(checked(ROLLED_BACK).result("fenced").trace, Detail.NORMAL)
     assert "begin, insert 1 := tried, rollback" in labels
     assert "read 1 → …" in labels
+
+
+def test_a_brief_label_has_room_for_a_value_and_keeps_the_rollback(checked):
+    labels = list_labels(checked(ROLLED_BACK).result("fenced").trace, Detail.BRIEF)
+    assert "begin … rollback" in labels
+    assert "read 1 → Instance({2}, false)" in labels
 
 
 def test_the_brief_text_has_no_thread_number_and_each_reply_once(checked):

@@ -6,7 +6,10 @@ read the row.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import NamedTuple
+
+from dsmc.ir.descriptions import Sense
 
 
 class StandardComponent(NamedTuple):
@@ -23,8 +26,8 @@ class StandardComponent(NamedTuple):
     table: str = ""
     #: Whether real code waits in its operations, so that other handlers of the node can run.
     waits: bool = False
-    #: The first words of the texts that it emits when it calls a client. Their arrows point at the client.
-    notices: tuple[str, ...] = ()
+    #: What the texts that it emits mean for traces, by their first word.
+    senses: Mapping[str, Sense] = {}
 
     @property
     def source_name(self) -> str:
@@ -41,6 +44,13 @@ DATABASE = StandardComponent(
     budgets=("DISCONNECTS",),
     table="rows",
     waits=True,
+    senses={
+        "begin": Sense.BEGIN,
+        "commit": Sense.COMMIT,
+        "rollback": Sense.ROLLBACK,
+        "throws": Sense.ERROR,
+        **dict.fromkeys(("write", "insert", "update", "delete"), Sense.WRITE),
+    },
 )
 QUEUE = StandardComponent(
     "Queue",
@@ -48,6 +58,15 @@ QUEUE = StandardComponent(
     documented="publish publish_ordered deliver ack extend items"
     " TIMEOUTS WORKERS CAPACITY PREFETCH VISIBILITY MAX_VISIBILITY",
     budgets=("TIMEOUTS",),
+    senses={
+        "publish": Sense.PUBLISH,
+        "take": Sense.TAKE,
+        "acknowledge": Sense.ACKNOWLEDGE,
+        "nothing": Sense.ACKNOWLEDGE,
+        "requeue": Sense.REQUEUE,
+        "duplicate": Sense.DUPLICATE,
+        "lose": Sense.LOSE,
+    },
 )
 REMOTE_CALL = StandardComponent(
     "RemoteCall",
@@ -69,7 +88,11 @@ STORE = StandardComponent(
     budgets=("UNKNOWN_OUTCOMES", "STALE_READS", "COMPACTIONS"),
     table="values",
     waits=True,
-    notices=("notify", "compaction", "cancel"),
+    senses={
+        **dict.fromkeys(("put", "delete"), Sense.WRITE),
+        "resend": Sense.RESEND,
+        **dict.fromkeys(("notify", "compaction", "cancel"), Sense.NOTICE),
+    },
 )
 #: The operations of a `Store` that events can join, because they are one request. Only a write can run late.
 STORE_READS = ("get", "get_versioned")
@@ -90,6 +113,7 @@ _ROWS = (
         " after_deliver before_deliver manual COMMIT REBALANCES BACKGROUND STALE_COMMITS"
         " COMMIT_ON_THROW START_AT_END PARTITIONS GROUPS CAPACITY",
         budgets=("REBALANCES",),
+        senses={"publish": Sense.APPEND, "fetch": Sense.FETCH, "finish": Sense.ACKNOWLEDGE},
     ),
     StandardComponent(
         "ReliableBroadcast", file="std/broadcast.dsm", documented="post can_post deliver POSTS"
@@ -111,9 +135,10 @@ def find_table(source_name: str) -> str:
     return next((row.table for row in _ROWS if row.source_name == source_name), "")
 
 
-def is_notice(source_name: str, verb: str) -> bool:
-    """Return whether a word is among the `notices` of the component in a file."""
-    return any(verb in row.notices for row in _ROWS if row.source_name == source_name)
+def find_sense(source_name: str, verb: str) -> Sense:
+    """Return what a text with some first word means, if the component in a file emits it."""
+    senses = next((row.senses for row in _ROWS if row.source_name == source_name), {})
+    return senses.get(verb, Sense.OTHER)
 
 
 def has_waiting_operations(source_name: str) -> bool:

@@ -468,6 +468,10 @@ class Describe(Node):
     instance: str = ""
     #: The word before the text, as in `emit failure "…"`.
     word: Ident | None = None
+    #: The first of the instances that `with` joins to it.
+    group: str = ""
+    #: The standard file that has it, if any. Its span may be moved to the user's code.
+    library: str = ""
 
 
 class ThrowStatement(Node):

@@ -8,15 +8,14 @@ from string import Formatter
 
 from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.prelude.components import STORE, is_notice
-from dsmc.frontend.prelude.library import is_prelude
+from dsmc.frontend.prelude.components import find_sense
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, types
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.descriptions import ARROW, BECOMES, Description, Sense, Template
+from dsmc.ir.descriptions import ARROW, BECOMES, Description, Template
 from dsmc.ir.system import EventDecl
 from dsmc.ir.types import Type
 
@@ -78,7 +77,8 @@ def check_description(scope: Scope, written: ast.Describe, env: Env) -> s.Block:
     type_name = s.FAILURE_TYPES.get(word.text if word else "", written.instance)
     instance = x.Lit(0, t.Enum(type_name, (written.instance,)))
     values = (expressions.infer(scope, name, replace(env, ghost=True)) for name in written.values)
-    return (s.Mark(s.DESCRIBE, (instance, *values), written.text, _read_description(written)),)
+    description = replace(_read_description(written), role=env.role.name if env.role else "")
+    return (s.Mark(s.DESCRIBE, (instance, *values), written.text, description),)
 
 
 def _read_description(written: ast.Describe) -> Description:
@@ -102,7 +102,8 @@ def _read_description(written: ast.Describe) -> Description:
         verb=verb,
         forms=tuple(map(_join_words, forms)),
         has_result=_RESULT in words,
-        sense=_find_sense(written, verb),
+        sense=find_sense(written.library, verb),
+        group=written.group,
     )
 
 
@@ -112,17 +113,6 @@ def _shorten_conditional_write(words: list[Template]) -> list[list[Template]]:
     condition = words[becomes + 2 : result]
     ending = [*condition[:1], ("…",), *words[result:]]
     return [words[:becomes] + ending, words[:1] + ending]
-
-
-def _find_sense(written: ast.Describe, verb: str) -> Sense:
-    source = written.span.source
-    if not is_prelude(source):
-        return Sense.OTHER
-    if written.text == "rollback":
-        return Sense.ROLLBACK
-    if source.name == STORE.source_name and verb == "resend":
-        return Sense.RESEND
-    return Sense.NOTICE if is_notice(source.name, verb) else Sense.OTHER
 
 
 def _split_words(text: str) -> list[Template]:

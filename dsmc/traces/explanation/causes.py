@@ -23,6 +23,7 @@ from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
 from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.record.components import uses_components
 from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, TurningPoint, Unfinished
 
@@ -67,6 +68,10 @@ def add_causes(
             is_out_of_budget = True
             replays = replays.renew()  # many messages must not hide a race
         trace = _add_messages_and_races(trace, replays, deliveries, is_named=bool(suspected.missed))
+        if uses_components(trace):
+            from dsmc.traces.explanation.overtaking import find_overtaking
+
+            trace = _add(trace, find_overtaking(trace, replays))
         if not replays.is_livelock:
             trace = _add(trace, find_neglect(trace, machine, replays))
     is_out_of_budget |= replays.is_out_of_budget

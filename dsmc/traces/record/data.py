@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING, Any, Self, TypeVar
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen, replace
-from dsmc.ir.descriptions import Description
+from dsmc.ir.descriptions import Description, Sense
 from dsmc.traces.record.findings import Finding
 from dsmc.traces.record.phrases import Arguments, Phrase, Place, list_parts, select
+from dsmc.traces.record.terms import Shown
 
 if TYPE_CHECKING:
     from dsmc.backends.python.events import Event
@@ -92,6 +93,8 @@ class Message(Frozen):
     replayed: bool = False
     #: Its text since a later remote call took its number; empty if none did.
     renumbered: str = ""
+    #: In a brief picture, the queue or topic through which it goes as an item.
+    queue: str = ""
 
     @property
     def forgery(self) -> str:
@@ -199,6 +202,16 @@ class Operation(Frozen):
     description: Description = Description()
     #: Whether it has no effect that a reader could see.
     is_bookkeeping: bool = False
+
+    @property
+    def sense(self) -> Sense:
+        """What it means for traces."""
+        return self.description.sense
+
+    @property
+    def values(self) -> list[Shown]:
+        """The values in its text."""
+        return select(self.text, Shown)
 
 
 class Culprit(Frozen):
@@ -504,6 +517,8 @@ class TraceData(Frozen):
     witness: Witness | None = None
     #: What is certain after the `decisive` step, if the violation itself comes later.
     turning_point: str = ""
+    #: A step after which that is certain too, if the first such step is unknown. None is then decisive.
+    certain_after: int | None = None
     #: Sentences on what would have avoided the violation, each tested by replay.
     causes: tuple[str, ...] = ()
     #: The undelivered messages that the property cannot see. Diagrams draw only the `missed` ones.

@@ -89,7 +89,7 @@ class Arrows:
         if m.fate == "received":
             return x, y
         source = self._layout.xs[m.source]
-        for top, bottom, cut in self._layout.partitions:
+        for top, bottom, cut in () if m.queue else self._layout.partitions:  # none stops a queue
             if top <= y < bottom and m.fate != "lost" and (m.source, m.receiver) in cut.pairs:
                 walls = self._layout.lanes.find_walls(cut)
                 for wall in sorted(walls, key=lambda wall: abs(wall - source)):

@@ -194,7 +194,8 @@ def _draw_bands(layout: Layout) -> Iterator[Group]:
         stripe = Box(MARGIN, band.top, layout.width - 2 * MARGIN, band.bottom - band.top, _STRIPE)
         mark = row.steps[0].mark
         if not story.has_column:
-            if row.number in bracketed and (point := layout.locate(row.steps[0])):
+            is_bracketed = any(step.number in bracketed for step in row.steps)
+            if is_bracketed and (point := layout.locate(row.steps[0])):
                 x, y = point
                 yield Group("band", (Box(x, y, layout.right - x, 0.6, PALE),))
         elif mark:

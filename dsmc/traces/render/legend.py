@@ -100,7 +100,7 @@ def _explain_arrow(arrow: Arrow) -> str:
     if arrow.emphasis in ("missed", "late"):
         return "too late"
     if arrow.copy_of is not None:
-        return "duplicate"
+        return "redelivery" if arrow.queue else "duplicate"
     return "causal path" if arrow.emphasis else ""
 
 

@@ -78,7 +78,7 @@ def _write_block(story: Story, row: Row) -> list[str]:
         effects = [tag for tag in tags if story.find_delivery(tag) in detail.messages]
         lines += [*_write_arrows(story, detail.messages), *_write_labels(story, effects)]
 
-    first = row.steps[0]
+    first = row.heads[0]
     if lines and (first.is_faulty or first.mark == "decisive"):
         return [f"rect {_FAULT if first.is_faulty else _DECISIVE}", *lines, "end"]
     return lines
@@ -121,11 +121,13 @@ def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
             continue
         remarks = [] if arrow.fate == "received" else [arrow.fate]
         if arrow.copy_of is not None:
-            remarks.append("duplicate")
+            remarks.append("redelivery" if arrow.queue else "duplicate")
+        if arrow.queue and arrow.emphasis == "missed":
+            remarks.append("overtaken")
         if arrow.forgery:
             remarks.append(arrow.forgery)
         meanwhile = story.steps[arrow.sent + 1 : arrow.ended]
-        is_delayed = arrow.ended is None or arrow.emphasis in ("late", "missed")
+        is_delayed = arrow.queue or arrow.ended is None or arrow.emphasis in ("late", "missed")
         if is_delayed or arrow.successors or any(step.actor == arrow.source for step in meanwhile):
             remarks.append(f"sent in step {arrow.sent}")
         remarks += [f"again in step {story.arrows[n].sent}" for n in arrow.successors]
@@ -148,12 +150,13 @@ def _write_note(story: Story, lane: int | None, texts: Iterable[str]) -> str:
     """Return a note over a lane, or with None, over all. Mermaid widens only the former to its text."""
     gaps = len(story.order) - 1
     if lane is not None:
-        return f"Note over {_identify(story, lane)}: {_join(texts, _COLUMNS)}"
+        return f"Note over {_identify(story, lane)}: {_join(texts, _COLUMNS, splits_words=False)}"
     if not gaps:
         return f"Note over n0: {_join(texts, 3 * _COLUMNS)}"
     return f"Note over n0,n{gaps}: {_join(texts, gaps * _COLUMNS + 4)}"
 
 
-def _join(texts: Iterable[str], columns: int) -> str:
-    lines = (line for text in texts for line in textwrap.wrap(text.strip(), columns))
+def _join(texts: Iterable[str], columns: int, *, splits_words: bool = True) -> str:
+    wrapper = textwrap.TextWrapper(columns, break_long_words=splits_words)
+    lines = (line for text in texts for line in wrapper.wrap(text.strip()))
     return "<br/>".join(map(escape_mermaid, lines))

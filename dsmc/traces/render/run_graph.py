@@ -163,10 +163,10 @@ class RunGraph:
 
     def _add_message(self, arrow: Arrow, head: Node) -> None:
         attributes: Attributes = {
-            "kind": "message",
+            "kind": "item" if arrow.queue else "message",
             "message": arrow.number,
             "type": arrow.kind,
-            "text": self._trace.message(arrow.number).label,
+            "text": arrow.label if arrow.queue else self._trace.message(arrow.number).label,
             "sender": self._name_lane(arrow.sender),
             "receiver": self._name_lane(arrow.receiver),
             "sent": arrow.sent,

@@ -7,9 +7,11 @@ from operator import attrgetter
 
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
+from dsmc.traces.record.components import uses_components
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.phrases import Phrase, join
 from dsmc.traces.record.timers import counts_down
+from dsmc.traces.render.entries import Entry, write_margin
 from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.selection.picture import list_kept, select_lines
 from dsmc.traces.story.decisions import add_arithmetic_lines
@@ -143,7 +145,13 @@ def _fold(ticks: Sequence[Step]) -> Step:
 
 
 def _list_run(trace: TraceData, steps: Sequence[Step], detail: Detail) -> list[str]:
-    run = render_steps(trace, steps, detail)
+    lanes = ThreadLanes(trace, trace.steps)
+    entries = _list_entries(trace, steps, lanes, detail)
+    if detail is Detail.NORMAL and uses_components(trace):
+        from dsmc.traces.render.design_text import condense_entries
+
+        entries = condense_entries(trace, entries)
+    run = _write_entries(trace, entries, lanes)
     ending: list[str] = []
     if waiting := words.in_flight(trace):
         ending += ["  still in flight:", *(Phrase("    ", line) for line in waiting)]
@@ -168,35 +176,47 @@ def _frame(trace: TraceData, run: Sequence[str], detail: Detail) -> str:
     return "\n".join(line.rstrip() for line in lines) + "\n"
 
 
-def render_steps(
-    trace: TraceData, steps: Sequence[Step], detail: Detail = Detail.NORMAL
-) -> list[str]:
+def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
     """Return the lines of some of a trace's steps, with their records spelled out."""
-    lines: list[str] = []
     lanes = ThreadLanes(trace, trace.steps)
+    return _write_entries(trace, _list_entries(trace, steps, lanes, Detail.NORMAL), lanes)
+
+
+def _list_entries(
+    trace: TraceData, steps: Sequence[Step], lanes: ThreadLanes, detail: Detail
+) -> list[Entry]:
+    entries = []
     decisions = list_kept(select_lines(trace))
-    width = max((len(track.name) for track in lanes.tracks), default=0)
-    previous = -1
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []
         if detail is Detail.FULL:
             stated = [*step.branches, *step.sources]
-        lines += _step(trace, step, lanes.name_actor(step), width, stated)
-        shown = list_shown_lines(trace, range(previous + 1, step.number + 1))
-        lines += _indent(shown, width)
-        previous = step.number
-        if step.number == trace.loop:
+        has_own_lane = lanes.name_actor(step) != words.who(trace, step.lane)
+        title = step.plain_title if has_own_lane else step.title
+        entries.append(Entry(step, title, _list_lines(trace, step, stated), step.number))
+    return entries
+
+
+def _write_entries(trace: TraceData, entries: Iterable[Entry], lanes: ThreadLanes) -> list[str]:
+    lines: list[str] = []
+    width = max((len(track.name) for track in lanes.tracks), default=0)
+    previous = -1
+    for step, title, inside, last in entries:
+        margin = write_margin(step.number, last, "!" if step.fault else " ")
+        place = f"   [{step.place}]" if step.place else ""
+        lines.append(Phrase(f"{margin} {lanes.name_actor(step):<{width}}  ", title, place))
+        shown = list_shown_lines(trace, range(previous + 1, last + 1))
+        lines += _indent([*inside, *shown], width)
+        previous = last
+        if last == trace.loop:
             lines.append(f"       == {words.goes_on(trace)} ==")
     return lines
 
 
-def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[str]) -> list[str]:
-    title = step.title if name == words.who(trace, step.lane) else step.plain_title
-    mark = "!" if step.fault else " "
-    place = f"   [{step.place}]" if step.place else ""
-    head = Phrase(f"{step.number:>4} {mark} {name:<{width}}  ", title, place)
+def _list_lines(trace: TraceData, step: Step, decisions: list[str]) -> list[str]:
+    """Return the lines below the title of a step."""
     if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
-        return [head]
+        return []
     inside = [*add_arithmetic_lines(step, decisions), *step.said, *words.marks(trace, step)]
     inside += [*_list_changes(trace, step), *words.sends(trace, step), *words.drops(trace, step)]
     inside = [effect for effect in inside if effect not in step.stated]
@@ -205,7 +225,7 @@ def _step(trace: TraceData, step: Step, name: str, width: int, decisions: list[s
         inside.append(f"error: {step.error}")
     abstract = words.describe_abstract(step)
     inside += [Phrase("|   " if n else "| ", line) for n, line in enumerate(abstract)]
-    return [head, *_indent(inside, width)]
+    return inside
 
 
 def _indent(lines: Iterable[str], width: int) -> list[str]:

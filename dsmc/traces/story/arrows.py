@@ -14,7 +14,7 @@ from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
 from dsmc.traces.story.texts import Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes
 from dsmc.traces.wording.labels import LONGEST, list_labels
-from dsmc.traces.wording.values import abbreviate
+from dsmc.traces.wording.values import abbreviate, elide
 
 _BRACKETS = ("begin", "commit", "rollback")
 
@@ -44,6 +44,9 @@ def list_arrows(
     forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
     for number in list_tested_messages(trace).intersection(forms):
         forms[number] = [abbreviate(messages[number].text)]  # the test may read any field
+    for item in drawn:
+        if item.queue:
+            forms[item.number] = [item.label, elide(item.label)]
     return tuple(
         Arrow(
             number=m.number,
@@ -62,6 +65,7 @@ def list_arrows(
             is_hidden=m.number in hidden,
             forms=tuple(forms.get(m.number, ())),
             successors=_list_successors(trace, trace.message(m.number)),
+            queue=m.queue,
         )
         for m in messages
     )

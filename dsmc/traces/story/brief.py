@@ -6,15 +6,16 @@ something, and the changes of state that are nearest to the violation.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from itertools import takewhile
 
 from dsmc.base.frozen import replace
+from dsmc.ir.descriptions import Sense
 from dsmc.traces.explanation.steps import is_control_flow, is_recovery
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
-from dsmc.traces.record.phrases import Phrase, StepRef, equate, join, list_parts, select
+from dsmc.traces.record.phrases import Instance, Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection import retries
 from dsmc.traces.selection.picture import CLOSE, REMOTE
 from dsmc.traces.story import captions
@@ -43,7 +44,14 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
         for marker in row.steps:
             step = trace.steps[marker.number]
             changes = _select_changes(trace, texts, step)
-            changes += [c for c in _list_updates(trace, texts, step, labelled) if c not in changes]
+            is_folded = any(step.number in transaction for transaction in texts.transactions)
+            for write in _list_component_writes(trace, texts, step):
+                is_update = (
+                    write.owner,
+                    write.name,
+                ) in labelled  # the old label would seem current
+                if (is_folded or is_update) and write not in changes:
+                    changes.append(write)
             if captions.is_statement(step) and not changes:
                 changes = retries.list_idle_writes(trace, step)
             labelled.update((change.owner, change.name) for change in changes)
@@ -102,6 +110,9 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
     if step.restarted or step.sort == "timeout":
         return title
 
+    has_values = has_values or bool(find_tagged(trace, texts, step))
+    if _is_cut_short(trace, step, has_values=has_values):
+        return title
     if not step.number or step.received or step.sent or captions.has_event_label(trace, step):
         return ""
     if step.operations and all(operation.is_bookkeeping for operation in step.operations):
@@ -112,9 +123,24 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
         # A loop without any effect would otherwise have no row.
         is_idle_loop = retries.is_in_loop(trace, step.number) and not _has_effect_in_loop(trace)
         is_needed = is_idle_loop or step.number == trace.decisive
-        if has_values or find_tagged(trace, texts, step) or not is_needed:
+        if has_values or not is_needed:
             return ""
     return title
+
+
+def _is_cut_short(trace: TraceData, step: Step, *, has_values: bool) -> bool:
+    """Does a step call a component, with values that are neither on its arrows nor in other labels?"""
+    labels = [trace.message(number).label for number in captions.list_operations(trace, step)]
+    if not labels or captions.has_event_label(trace, step):
+        return False
+    for operation in step.operations:
+        whole = abbreviate(operation.text)
+        is_on_arrow = not {whole, Phrase(Instance(operation.instance), whole)}.isdisjoint(labels)
+        needs_no_values = operation.sense in (Sense.BEGIN, Sense.PUBLISH, Sense.APPEND)
+        is_shown_write = operation.sense is Sense.WRITE and has_values
+        if not (is_on_arrow or needs_no_values or is_shown_write or operation.is_bookkeeping):
+            return True
+    return False
 
 
 def _has_effect_in_loop(trace: TraceData) -> bool:
@@ -173,15 +199,13 @@ def _select_changes(trace: TraceData, texts: Texts, step: Step) -> list[Change]:
     return [change for change in related if change in needed or words.is_relevant(trace, change)]
 
 
-def _list_updates(
-    trace: TraceData, texts: Texts, step: Step, labelled: Container[tuple[int | None, str]]
-) -> Iterator[Change]:
-    """Yield the changes to a component that replace a value which is `labelled` on its lane."""
+def _list_component_writes(trace: TraceData, texts: Texts, step: Step) -> Iterator[Change]:
+    """Yield the changes to the state of components, apart from those that have a label at every level."""
     tagged = find_tagged(trace, texts, step)
     for change in step.changes:
         is_of_component = change.owner is not None and not trace.lanes[change.owner].role
         is_news = change.was != change.now and change not in tagged
-        if is_of_component and is_news and (change.owner, change.name) in labelled:
+        if is_of_component and is_news:
             yield change
 
 

@@ -9,10 +9,13 @@ from typing import NamedTuple
 from dsmc.base.frozen import cache_on_node, replace
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
+from dsmc.traces.explanation.steps import has_effects
 from dsmc.traces.formats import Detail
+from dsmc.traces.record.components import uses_components
 from dsmc.traces.record.data import Step, Tag, TraceData
 from dsmc.traces.record.phrases import StepRef, select
 from dsmc.traces.record.timers import Countdown, Ending
+from dsmc.traces.record.transactions import find_uninterrupted
 from dsmc.traces.selection.picture import Keep, Omit, find_last_tests, find_marked
 from dsmc.traces.story import captions
 from dsmc.traces.story.arrows import list_arrows
@@ -63,7 +66,8 @@ def build_story(trace: TraceData, detail: Detail = Detail.NORMAL) -> Story:
     """Return what a picture shows at a level of detail."""
     if detail is Detail.FULL:
         return build_full_story(trace)
-    draft = _draft_story(trace)
+    is_design = detail is Detail.BRIEF and uses_components(trace)
+    draft = _draft_design(trace) if is_design else _draft_run(trace)
     if detail is Detail.BRIEF:
         story = abridge(draft.trace, draft.texts, draft.story)
     else:
@@ -83,11 +87,23 @@ class _Draft(NamedTuple):
 
 
 @cache_on_node
-def _draft_story(trace: TraceData) -> _Draft:
+def _draft_run(trace: TraceData) -> _Draft:
+    return _draft_story(trace, is_design=False)
+
+
+@cache_on_node
+def _draft_design(trace: TraceData) -> _Draft:
+    from dsmc.traces.story.designs import condense
+
+    return _draft_story(condense(trace), is_design=True)
+
+
+def _draft_story(trace: TraceData, *, is_design: bool) -> _Draft:
     """Return the steps of the property's slice in folded rows, with all that the drawing leaves unsaid."""
     needs = tuple(need for need in trace.needs if need.verdict != "unknown")
     trace = add_index_lanes(replace(trace, needs=needs))
     texts = DiagramTexts(trace, find_marked(trace), set(list_referenced(trace)))
+    texts.is_design = is_design
     hidden = texts.selection.find_messages(Omit.UNRELATED, Omit.BYSTANDER)
     rows = _write_rows(trace, texts, hidden)
 
@@ -95,7 +111,8 @@ def _draft_story(trace: TraceData) -> _Draft:
     hidden.update(number for step in idle_steps for number in step.sent)
     hidden.update(_list_folded_messages(trace, rows.repetitions))
     drawn = [step for row in rows.steps for step in row]
-    story = _assemble(trace, texts, ThreadLanes(trace, drawn), rows, hidden)
+    lanes = ThreadLanes(trace, drawn, only_overlapping=is_design)
+    story = _assemble(trace, texts, lanes, rows, hidden)
     story = replace(
         story,
         detail=Detail.NORMAL,
@@ -166,13 +183,14 @@ def _assemble(
     bars = [replace(bar, lane=lanes.locate(bar.lane, bar.begun)) for bar in trace.operations]
     used = {markers[step.number].lane for step in drawn}
     used |= {arrow.receiver if arrow.fate == "received" else arrow.source for arrow in arrows}
+    nodes = order_nodes(trace, moves_components=texts.is_design)
     return Story(
         spec=trace.spec,
         title=words.title(trace),
         context=trace.witness.context if trace.witness else "",
         outcome=words.outcome(trace),
         lanes=lanes.tracks,
-        order=order_lanes(lanes.tracks, order_nodes(trace), used, partitions, arrows),
+        order=order_lanes(lanes.tracks, nodes, used, partitions, arrows),
         steps=markers,
         rows=tuple(story_rows),
         arrows=arrows,
@@ -237,6 +255,10 @@ def _fold_rows(trace: TraceData, texts: Texts, hidden: Collection[int], named: s
         summaries[repetition.steps[-1]] = describe_folded_rounds(trace, repetition)
     texts.repeated = {number for repetition in repetitions for number in repetition.steps}
     texts.summaries = summaries.keys()
+    if texts.is_design:
+        in_rounds = {*texts.repeated, *(s.number for series in all_series for s in series.steps)}
+        rows = _list_transaction_rows(trace)
+        texts.transactions = [row for row in rows if in_rounds.isdisjoint(row)]
 
     groups = fold_steps(trace, texts, named, all_series, repetitions)
     lines = []
@@ -246,6 +268,19 @@ def _fold_rows(trace: TraceData, texts: Texts, hidden: Collection[int], named: s
         else:
             lines.append(describe_row(trace, texts, group, hidden, named))
     return _Rows(groups, lines, named, all_series, repetitions)
+
+
+def _list_transaction_rows(trace: TraceData) -> Iterator[range]:
+    """Yield the steps of each uninterrupted transaction, after the one that has just started its thread."""
+    for transaction in find_uninterrupted(trace):
+        first = transaction.steps.start
+        begin = trace.steps[first]
+        before = trace.steps[first - 1]
+        is_same_thread = (before.lane, before.thread) == (begin.lane, begin.thread)
+        is_mere_start = before.starts_thread and not (has_effects(before) or begin.starts_thread)
+        if is_same_thread and is_mere_start and before.number != trace.loop:
+            first = before.number
+        yield range(first, transaction.steps.stop)
 
 
 def _list_folded_messages(trace: TraceData, repetitions: Sequence[Repetition]) -> Iterator[int]:

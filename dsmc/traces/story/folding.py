@@ -36,7 +36,7 @@ def fold_steps(
     repetitions: Sequence[Repetition],
 ) -> list[list[Step]]:
     """Return the steps to draw, row by row. They include those that a text has `named`. The last step of a
-    `series` or of some `repetitions` stands alone, for all their steps.
+    `series` or of some `repetitions` stands alone, for all their steps. So does a transaction.
     """
     folds = [[step.number for step in rounds.steps] for rounds in series]
     folds += [list(repetition.steps) for repetition in repetitions]
@@ -45,12 +45,20 @@ def fold_steps(
     for fold in folds:
         omitted.update(fold[:-1])
 
+    continued: set[int] = set()  # the steps of transactions, apart from the first of each
+    for transaction in texts.transactions:
+        if transaction[-1] not in omitted:
+            omitted.difference_update(transaction)
+            alone.update(transaction)
+            continued.update(transaction[1:])
+
     rows = [[trace.steps[0]]]
     for step in trace.steps[1:]:
         if step.number in omitted:
             continue
         row = rows[-1]
-        if _may_join(trace, texts, row[-1], step, alone) and _continues(trace, row, step):
+        may_join = _may_join(trace, texts, row[-1], step, alone)
+        if step.number in continued or (may_join and _continues(trace, row, step)):
             row.append(step)
         else:
             rows.append([step])
@@ -122,12 +130,22 @@ def describe_row(
         title, *details = own
 
         follows_title = lines and lines[-1].steps and step.number not in named
-        if follows_title and (joined := _join_titles(trace, lines[-1], title)):
+        needs_own_label = texts.is_design and (step.operations or step.sent)
+        if (
+            follows_title
+            and not needs_own_label
+            and (joined := _join_titles(trace, lines[-1], title))
+        ):
             last = lines.pop()
             title = Caption(
                 joined, last.style, last.messages + title.messages, last.steps + title.steps
             )
         lines += [title, *details]
+
+    steps = tuple(step.number for step in row)
+    if any(steps == tuple(transaction) for transaction in texts.transactions):
+        messages = tuple(number for line in lines for number in line.messages)
+        return (Caption("", messages=messages, steps=steps),)
     return tuple(lines)
 
 
@@ -192,6 +210,6 @@ def _calls_same_component(last: Step, step: Step) -> bool:
     """Can one arrow stand for both steps? That of a notice or a reply points the other way."""
     if not last.operations or step.received:
         return False
-    if any(operation.description.sense is Sense.NOTICE for operation in last.operations):
+    if any(operation.sense is Sense.NOTICE for operation in last.operations):
         return False
     return len({operation.instance for operation in (*last.operations, *step.operations)}) == 1

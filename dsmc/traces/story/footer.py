@@ -66,6 +66,8 @@ def list_notes(
 def _describe_omitted_lanes(trace: TraceData, story: Story) -> Iterator[str]:
     drawn = {story.lanes[lane].node for lane in story.order}
     omitted = [node for node in range(len(trace.lanes)) if node not in drawn]
+    if not story.has_column:  # queues and tables need no lanes of their own here
+        omitted = [node for node in omitted if trace.lanes[node].role]
     busy = {step.lane for step in trace.steps}
     confirmed = set(trace.bystanders)
     if idle := [story.name_lane(node) for node in omitted if node not in busy]:

@@ -12,14 +12,21 @@ from dsmc.traces.record.code import is_written
 from dsmc.traces.record.data import TraceData
 
 
-def order_nodes(trace: TraceData) -> list[int]:
-    """Return the lanes of a trace from left to right. The nodes of a role stay together."""
+def order_nodes(trace: TraceData, *, moves_components: bool = False) -> list[int]:
+    """Return the lanes of a trace from left to right. The nodes of a role stay together.
+
+    Components come last, unless it `moves_components` to their users, or the roles move too.
+    """
     lanes = list(range(len(trace.lanes)))
     # The explorer's own path has no name. Its lanes must not move while it grows.
-    if not trace.name or not _has_roles_in_several_files(trace):
+    if not trace.name:
+        return lanes
+    moves_roles = _has_roles_in_several_files(trace)
+    if not (moves_roles or moves_components):
         return lanes
 
-    links = Counter((message.source, message.receiver) for message in trace.messages)
+    hidden = set(trace.unrelated) if moves_components else set()
+    links = Counter((m.source, m.receiver) for m in trace.messages if m.number not in hidden)
     groups = [lane.role or lane.name for lane in trace.lanes]  # a component has no role
 
     def list_lanes(order: list[str]) -> list[int]:
@@ -35,8 +42,11 @@ def order_nodes(trace: TraceData) -> list[int]:
 
     # Roles are added as they first communicate. Of equally good places, each takes the rightmost.
     by_appearance = [groups[lane] for link in links for lane in link]
-    order: list[str] = []
+    roles = dict.fromkeys(lane.role for lane in trace.lanes if lane.role)
+    order = [] if moves_roles else list(roles)
     for group in dict.fromkeys([*by_appearance, *groups]):
+        if group in order:
+            continue
         choices = [[*order[:place], group, *order[place:]] for place in range(len(order) + 1)]
         order = min(reversed(choices), key=measure_arrows)
     return list_lanes(order)

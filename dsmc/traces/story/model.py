@@ -129,8 +129,11 @@ class Row(Frozen):
 
     @property
     def heads(self) -> tuple[Marker, ...]:
-        """The step in the numbered circle on each of its lanes."""
-        return self.steps if self.is_shared else self.steps[:1]
+        """The step in the numbered circle on each of its lanes. A decisive step gives it its colour."""
+        if self.is_shared:
+            return self.steps
+        titled = (step for step in self.steps if step.number in self.captions[0].steps)
+        return (next((step for step in titled if step.mark == "decisive"), self.steps[0]),)
 
     def list_parts(self) -> list[Row]:
         """Return a row for each title, with the captions below it."""
@@ -166,6 +169,7 @@ class Arrow(Frozen):
     forms: tuple[str, ...]
     #: If it enters a cycle, the equal messages that the cycle leaves in flight for its next pass.
     successors: tuple[int, ...] = ()
+    queue: str = ""
 
 
 class Edge(Frozen):

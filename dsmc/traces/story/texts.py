@@ -45,6 +45,9 @@ class Texts:
         self.repeated: Collection[int] = ()
         #: The steps whose rows stand for several rounds.
         self.summaries: Collection[int] = ()
+        #: Whether the trace is condensed to its design, and the steps that then share a row.
+        self.is_design = False
+        self.transactions: list[range] = []
         self._titles: dict[int, str] = {}
         self._labels: dict[Part | None, Part] = {}
 

@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
-from itertools import groupby, product
+from itertools import combinations, groupby, product
 from typing import NamedTuple, overload
 
 from dsmc.base.frozen import replace
+from dsmc.ir.descriptions import Sense
 from dsmc.ir.show import show
 from dsmc.ir.system import NoDeadlock
 from dsmc.ir.types import Symbols, Value
+from dsmc.traces.explanation.steps import has_effects
 from dsmc.traces.record.data import AnyTrace, Cut, Lane, Message, Step, Thread, TraceData
 from dsmc.traces.record.phrases import Arguments, Phrase, fill, list_parts
 from dsmc.traces.record.threads import name_thread
@@ -56,15 +58,24 @@ def add_index_lanes(trace: AnyTrace) -> AnyTrace:
 
 
 class ThreadLanes:
-    """The lanes of a trace, and a further one for each thread that races among the `drawn` steps."""
+    """The lanes of a trace, and a further one for each thread that races among the `drawn` steps.
 
-    def __init__(self, trace: TraceData, drawn: Sequence[Step]) -> None:
+    With `only_overlapping`, threads that take turns with whole runs stay on the lane of their node.
+    """
+
+    def __init__(
+        self, trace: TraceData, drawn: Sequence[Step], *, only_overlapping: bool = False
+    ) -> None:
         self._steps = trace.steps
         self._numbers: dict[tuple[int, Thread | None], int] = {}
         is_stuck = _is_deadlock(trace)
         tracks = [Track(lane.name, lane.role, node) for node, lane in enumerate(trace.lanes)]
         for node, lane in enumerate(trace.lanes):
-            threads = _list_racing([step.thread for step in drawn if step.lane == node], is_stuck)
+            own = [step for step in drawn if step.lane == node]
+            if only_overlapping and not is_stuck:
+                threads = _list_overlapping(trace, own)
+            else:
+                threads = _list_racing([step.thread for step in own], is_stuck)
             every = {step.thread for step in trace.steps if step.lane == node and step.thread}
             for thread in threads:
                 self._numbers[node, thread] = len(tracks)
@@ -155,3 +166,56 @@ def _list_racing(threads: Iterable[Thread | None], is_stuck: bool) -> list[Threa
     share_code = len({thread.process for thread in distinct}) < len(distinct)
     is_interrupted = len(turns) > len(distinct) or (is_stuck and len(distinct) > 1)
     return distinct if share_code or is_interrupted else []
+
+
+class _Run(NamedTuple):
+    """The first and the last step with which a thread does one job."""
+
+    thread: Thread
+    first: int
+    last: int
+
+
+def _list_overlapping(trace: TraceData, steps: Sequence[Step]) -> list[Thread]:
+    """Return the threads of a node of which one acts in the middle of another one's job."""
+    runs = [_measure_job(trace, job) for job in _split_jobs(steps)]
+    overlapping = set()
+    for earlier, later in combinations(runs, 2):
+        if earlier.thread != later.thread and later.first < earlier.last:
+            overlapping |= {earlier.thread, later.thread}
+    return sorted(overlapping, key=lambda thread: (thread.process, thread.number))
+
+
+def _split_jobs(steps: Sequence[Step]) -> list[list[Step]]:
+    """Group the steps that a reader sees. A job ends where its thread starts anew, or crashes."""
+    jobs: list[list[Step]] = []
+    current: dict[Thread, list[Step]] = {}
+    for step in steps:
+        changes_state = any(
+            change.place for change in step.changes if change not in step.incidental
+        )
+        if step.thread and (step.starts_thread or has_effects(step) or changes_state or step.reads):
+            job = current.get(step.thread)
+            if job is None or step.starts_thread or step.action == job[0].action:
+                job = current[step.thread] = []
+                jobs.append(job)
+            job.append(step)
+        if step.lane in step.crashed:
+            current.clear()
+    return jobs
+
+
+def _measure_job(trace: TraceData, job: Sequence[Step]) -> _Run:
+    """An open transaction or operation lasts until a crash, since later steps would seem to be part of it."""
+    first = job[0]
+    last = job[-1]
+    assert first.thread is not None
+    senses = [operation.sense for step in job for operation in step.operations]
+    brackets = [s for s in senses if s in (Sense.BEGIN, Sense.COMMIT, Sense.ROLLBACK, Sense.ERROR)]
+    numbers = {step.number for step in job}
+    is_open = brackets[-1:] == [Sense.BEGIN]
+    is_open |= any(bar.begun in numbers and bar.ended is None for bar in trace.operations)
+    if not is_open:
+        return _Run(first.thread, first.number, last.number)
+    crashes = (step.number for step in trace.steps[last.number :] if last.lane in step.crashed)
+    return _Run(first.thread, first.number, next(crashes, trace.length + 1))

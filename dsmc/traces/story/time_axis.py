@@ -199,7 +199,7 @@ class TimeAxis:
         cuts = {step.number: step.cut for step in self._trace.steps if step.cut}
         periods = list(pairwise([*cuts, len(self._trace.steps)]))
         for message in self._trace.messages:
-            if message.ended is not None or message.number in missed:
+            if message.ended is not None or message.number in missed or message.queue:
                 continue
             for begun, ended in periods:
                 if ended > message.sent and (message.source, message.receiver) in cuts[begun].pairs:

@@ -12,6 +12,7 @@ from dsmc.traces.record.findings import (
     Finding,
     Missed,
     Neglect,
+    Overtaking,
     Race,
     Reversal,
     TurningPoint,
@@ -104,7 +105,7 @@ def label_claim(trace: TraceData, claim: str) -> str:
     the point of no return, which is often only the last chance to hide earlier damage.
     """
     for finding in trace.findings:
-        if isinstance(finding, Missed) and claim == write_sentence(trace, finding):
+        if isinstance(finding, Missed | Overtaking) and claim == write_sentence(trace, finding):
             return Phrase("order: ", claim)
         if isinstance(finding, Race) and claim == write_sentence(trace, finding):
             return claim  # it begins with `race on`
@@ -149,6 +150,9 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             change = fill(
                 "if {} from {} had reached {} before {}", m.label, *route, StepRef(one.before)
             )
+        case Overtaking():
+            template = "{} overtakes {} in {}: if {} had taken the older item"
+            change = fill(template, one.taken, one.overtaken, one.queue, StepRef(one.step))
         case Failure():
             change = fill("without the failure in {}", StepRef(one.step))
         case Race():

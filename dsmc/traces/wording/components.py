@@ -2,17 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.ir.descriptions import ARROW, BECOMES, Description, Sense, Template
+from dsmc.ir.descriptions import ARROW, BECOMES, Sense, Template
 from dsmc.ir.names import drop_instance, is_within, split_qualified
 from dsmc.ir.system import Variable
+from dsmc.traces.record.components import find_outcome
 from dsmc.traces.record.data import AnyTrace, Change, Lane, Message, Operation, Step, TraceData
-from dsmc.traces.record.phrases import Phrase, find_value, map_values, select
-from dsmc.traces.record.terms import Shown, Term, expand
+from dsmc.traces.record.phrases import Phrase, find_value
+from dsmc.traces.record.terms import Term, expand
 from dsmc.traces.wording import words
-from dsmc.traces.wording.values import omit_some
+from dsmc.traces.wording.values import abbreviate
 
 #: An operation with a longer description labels its arrow with the first word.
 _LONGEST_LABEL = 22
@@ -66,11 +67,10 @@ def _add_arrow(trace: TraceData, step: Step, lane: int, messages: list[Message])
         return step
 
     number = len(messages)
-    verb, label = _label_operation(shown[0])
-    if len(shown) > 1:
-        label = Phrase(label, ", …")
+    verb = shown[0].description.verb
+    label = label_operations(shown, _LONGEST_LABEL)
 
-    is_notice = shown[0].description.sense is Sense.NOTICE
+    is_notice = shown[0].sense is Sense.NOTICE
     sender, receiver = (lane, step.lane) if is_notice else (step.lane, lane)
     route = sender, receiver, step.number, step.number
     messages.append(Message(number, verb, verb, *route, "received", label=label))
@@ -95,28 +95,44 @@ def _move(
     return tuple(moved)
 
 
-def _label_operation(operation: Operation) -> tuple[str, str]:
-    """Return the verb of an operation, and the longest form of its description that fits."""
-    verb = operation.description.verb
-    values = select(operation.text, Shown)
-    for form in operation.description.forms:
-        parts = [values[part] if isinstance(part, int) else part for part in form]
-        if len(label := map_values(Phrase(*parts), _omit_simple_some)) <= _LONGEST_LABEL:
-            return verb, Phrase(label, _mark_omitted_value(operation.description, form))
-    return verb, verb
+def label_operations(operations: Sequence[Operation], longest: int) -> str:
+    """Return the label of the arrow for some operations: the longest form of the first one that fits."""
+    first, *others = operations
+    forms = (abbreviate(_write_form(first, form)) for form in first.description.forms)
+    label = next((form for form in forms if len(form) <= longest), first.description.verb)
+    return Phrase(label, ", …") if others else label
 
 
-def _mark_omitted_value(description: Description, form: Template) -> str:
-    """Return `→ …` or `:= …` if a form ends before its value. In `read 1`, the key looks like a value."""
-    omitted = description.forms[0][len(form) :]
-    if ARROW in form or BECOMES in form:
-        return ""
-    return next((f" {sign} …" for sign in omitted if sign in (ARROW, BECOMES)), "")
+def write_plainly(operation: Operation) -> str:
+    """Return the text of an operation. A write has no Boolean result, but says if it has no effect."""
+    if find_outcome(operation) is None:
+        return operation.text
+    return _write_form(operation, operation.description.forms[0])
 
 
-def _omit_simple_some(term: Term) -> Term:
-    inner = omit_some(term)
-    return term if inner.items else inner
+def _write_form(operation: Operation, form: Template) -> str:
+    """Return a form with its values, and with `…` for those that it omits.
+
+    Without that mark, the key in `read 1` would look like a value.
+    """
+    whole = operation.description.forms[0]
+    has_effect = find_outcome(operation)
+    if has_effect is not None:
+        whole = _drop_result(whole)
+        form = _drop_result(form)
+
+    omission = ""
+    if form != whole and not {ARROW, BECOMES, "…"}.intersection(form):
+        signs = [sign for sign in whole[len(form) :] if sign in (ARROW, BECOMES)]
+        omission = f" {signs[0]} …" if signs else " …"
+    values = operation.values
+    parts = [values[part] if isinstance(part, int) else part for part in form]
+    return Phrase(*parts, omission, ": no effect" if has_effect is False else "")
+
+
+def _drop_result(form: Template) -> Template:
+    """Return a form without its arrow, the space before that, and what follows."""
+    return form[: form.index(ARROW) - 1] if ARROW in form else form
 
 
 def simplify_messages(trace: TraceData) -> tuple[Message, ...]:

@@ -49,6 +49,7 @@ from tests.support.laws.evidence import (
     is_failing,
     is_tick,
     list_arrivals,
+    list_items,
     list_receipts,
     require,
 )
@@ -133,6 +134,11 @@ class Claim:
         require(label == m.label and m.sent < before, "the message is not yet sent")
         require({*received} & {*list_receipts(moves[0].step)}, "the message is not delivered")
         self.check_order(moves, 1, range(before, self.trace.length + 1))
+
+    def confirm_overtaking(self):
+        older, queue, number = self.read(r" overtakes (.*) in (\S+): if step (\d+) had taken")
+        taken = list_items(self.replay(number)[0].step.events, queue, "take", "fetch")
+        require(taken == [str(older)], "the older item is not taken")
 
     def confirm_failure(self):
         (number,) = self.read(r"^without the failure in step (\d+),")
@@ -516,6 +522,7 @@ class Guide:
 
 _TESTS = {
     f.Missed: Claim.confirm_missed,
+    f.Overtaking: Claim.confirm_overtaking,
     f.Failure: Claim.confirm_failure,
     f.Race: Claim.confirm_race,
     f.Unfinished: Claim.confirm_unfinished,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.python.events import Received, Sent
+from dsmc.backends.python.events import Described, Received, Sent
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.faults import FAULTS
@@ -58,3 +58,9 @@ def list_arrivals(step):
         elif isinstance(event, Received) and event.envelope not in sent:
             arrivals.append(_describe(event))
     return arrivals
+
+
+def list_items(events, queue, *verbs):
+    """Return the items that some events publish, take or lose, as the words of a queue say."""
+    events = (event for event in Described.among(events) if show(*event.instance) == queue)
+    return [show(*event.arguments[0]) for event in events if event.text.split()[0] in verbs]

@@ -3,6 +3,7 @@
 import re
 from collections import Counter
 
+from dsmc.backends.python.events import Described
 from dsmc.ir.names import written
 from dsmc.ir.stmt import binds, walk
 from dsmc.ir.system import Purpose
@@ -10,6 +11,7 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import CITED, STATE, WITNESS
 from dsmc.traces.selection.picture import find_marked
 from dsmc.traces.story.build import build_story
+from tests.support.laws.evidence import list_items
 from tests.support.pictures.bystanders import fails_without
 from tests.support.pictures.clutter import find_clutter
 from tests.support.pictures.conditions import list_claims
@@ -419,16 +421,29 @@ class Comparison:
             self._check_state(label.text, _get_node(label.lane), steps[-1])
 
     def _check_brief(self, trace):
-        """The brief picture has the same arrows, a row for each of their ends, and true labels."""
+        """The brief picture has the same messages, a row for each end of an arrow, and true labels."""
         story = build_story(trace, Detail.BRIEF)
         drawn = {step.number for row in story.rows for step in row.steps}
         drawn |= {step.number for step in story.steps if step.fold in drawn}
         arrows = [arrow for arrow in story.arrows if not arrow.is_hidden]
-        self._expect("brief", len(arrows) == len(self.picture.arrows), "other arrows")
+        routes = [re.fullmatch(_ARROW, arrow.tooltip).group(2, 3) for arrow in self.picture.arrows]
+        messages = [route for route in routes if {*map(_get_node, route)} <= {*self.run.nodes}]
+        between_nodes = [
+            a for a in arrows if story.lanes[a.source].role and story.lanes[a.receiver].role
+        ]
+        items = [arrow for arrow in arrows if arrow.queue]
+        if not items:  # they can make a node matter that is otherwise a bystander
+            self._expect("brief", len(between_nodes) == len(messages), "other arrows")
+        for item in items:
+            self._check_item(story, item)
+        for row in story.rows:
+            self._check_transaction(row)
         for arrow in arrows:
             self._expect("brief", {arrow.sent, arrow.ended} - {None} <= drawn, arrow.label)
         for tag in story.tags:
             node = _get_node(story.name_lane(tag.lane))
+            if ", " in node:  # the tables of a database, of which the label names one
+                node = ""
             if tag.step is None and tag.emphasis == CITED:  # the final value of a buffer
                 self._check_state(tag.text, node, self.run.length)
             elif tag.emphasis in (STATE, WITNESS):
@@ -438,6 +453,29 @@ class Comparison:
                     self._check_changes(tag.text, node, tag.step - 1, tag.step, tag.text)
                 else:
                     self._check_state(tag.text, node, tag.step)
+
+    def _check_item(self, story, arrow):
+        """The source of the arrow publishes a value, and its receiver takes that where it ends."""
+        run = self.run
+        source, receiver = (_get_node(story.name_lane(n)) for n in (arrow.source, arrow.receiver))
+        values = list_items(run.events[arrow.sent], arrow.queue, "publish")
+        label = parse(arrow.label.removeprefix(f"{arrow.queue}: "))
+        values = {value for value in values if is_short_for(label, parse(value))}
+        is_true = not arrow.sent or run.find_actor(arrow.sent) == source
+        if arrow.ended is not None:
+            verbs = ("take", "fetch") if arrow.fate == "received" else ("lose",)
+            values.intersection_update(list_items(run.events[arrow.ended], arrow.queue, *verbs))
+            is_true &= arrow.fate == "lost" or run.find_actor(arrow.ended) == receiver
+            is_true &= arrow.sent < arrow.ended
+        self._expect("item", is_true and values, f"step {arrow.sent}: {arrow.label}")
+
+    def _check_transaction(self, row):
+        """No other node acts between the steps in a row that has several calls to components."""
+        numbers = [step.number for step in row.steps]
+        calls = [n for n in numbers if any(Described.among(self.run.events[n]))]
+        if len(calls) > 1 and not row.is_shared:
+            actors = set(map(self.run.find_actor, range(calls[0], calls[-1] + 1)))
+            self._expect("transaction", len(actors) == 1, f"steps {numbers}")
 
     def _check_bystanders(self, trace):
         notes = "; ".join([self.picture.legend, *build_story(trace, Detail.BRIEF).notes])

@@ -287,7 +287,12 @@ class Renamer:
             case ast.Emit(event):
                 return {"event": self._qualify(event, kinds(ast.EventDeclaration))}
             case ast.Describe() if self.space.component:
-                return {"instance": self.space.name, "word": node.word}
+                return {
+                    "instance": self.space.name,
+                    "word": node.word,
+                    "group": self.space.group_name,
+                    "library": span.source.name if is_prelude(span.source) else "",
+                }
             case ast.FaultHandler(fault):
                 return {"instance": self.space.name, "fault": fault}
             case ast.Labelled(label):

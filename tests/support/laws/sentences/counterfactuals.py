@@ -16,7 +16,7 @@ from dsmc.ir.show import show
 from dsmc.traces.record import findings as f
 from tests.reference.dispatch import walk
 from tests.reference.scopes import Constant
-from tests.support.laws.evidence import find_node, is_failing, is_tick
+from tests.support.laws.evidence import find_node, is_failing, is_tick, list_items
 from tests.support.laws.sentences.events import History
 from tests.support.laws.sentences.grammar import Category
 from tests.support.laws.sentences.lassos import is_titled, never_becomes_true
@@ -54,6 +54,18 @@ def is_missed(scene, _, sender, receiver, before):
     sent = (one for n in range(before) for one in scene.run.list_transfers(n, "send"))
     is_sent = any((one.sender, one.receiver) == (sender, receiver) for one in sent)
     return is_sent and any(one.before == before for one in list_findings(scene, f.Missed))
+
+
+@CHANGE("{value} overtakes {value} in {name}: if step {n} had taken the older item")
+def is_overtaking(scene, newer, older, queue, number):
+    """The older item is published first, and the step takes the newer one before any takes the older."""
+    published, taken = [], []
+    for events in scene.run.events[: number + 1]:
+        published += list_items(events, queue, "publish")
+        taken += list_items(events, queue, "take", "fetch")
+    if not (published.count(older) > taken.count(older) and taken[-1:] == [newer]):
+        return False
+    return newer in published[published.index(older) :]
 
 
 @CHANGE("without the failure in step {n}")
