@@ -141,6 +141,36 @@ def test_the_picture_marks_the_point_of_no_return_and_draws_the_loop_once(decide
     assert "`n == epoch` is false" in picture
 
 
+#: After the first step, there are far more states of useless work than the run visits.
+BUSY_IN_VAIN = """role Worker {
+  var is_broken: bool = false
+  var counts: map<1..3, 0..3>
+  var is_odd: bool = false
+  action slip when not is_broken { is_broken := true }
+  timeout count(k in 1..3) when is_broken and counts[k] < 3 { counts[k] += 1 }
+  timeout spin when forall k in 1..3: counts[k] == 3 { is_odd := not is_odd }
+}
+never stuck works { not Worker.is_broken }
+"""
+
+
+def test_the_point_of_no_return_comes_from_the_graph(decide, monkeypatch):
+    monkeypatch.setattr("dsmc.traces.runs.stuck._DETAIL_STATES", 5)
+    trace = decide(BUSY_IN_VAIN).trace
+    assert trace.steps[trace.decisive].title == "slip"
+    assert "after step 1, no work can make `works` true\n" in trace.render()
+
+
+def test_an_inexact_point_of_no_return_is_not_marked(decide, monkeypatch):
+    monkeypatch.setattr("dsmc.traces.runs.stuck._DETAIL_STATES", 5)
+    monkeypatch.setattr("dsmc.checker.strategies.stuck.graphs.PathEnd.is_stuck", lambda _: False)
+    trace = decide(BUSY_IN_VAIN).trace
+    assert trace.decisive is None
+    assert "perhaps already earlier" in trace.render()
+    for detail in ("brief", "normal"):
+        assert "point of no return" not in trace.render("svg", detail)
+
+
 def test_a_guarantee_says_why_its_message_is_never_received(decide):
     text = DESIGNS["polling_shard"].replace("atomicity(k)", "atomic_commit(k, ac5) never stuck")
     trace = decide(text).trace

@@ -32,7 +32,7 @@ def explain_false_goal(machine: PythonMachine, prop: y.Quiescent, run: Run) -> l
 def explain_stuck_run(
     trace: AnyTrace, machine: PythonMachine, prop: y.Quiescent, run: Run
 ) -> AnyTrace:
-    """Add what waits forever to a trace, and mark its point of no return."""
+    """Add what waits forever to a trace, and mark its point of no return if that is known exactly."""
     lasso = ReplayedLasso(run, tuple(steps_of(machine, prop, run)), trace.lanes, trace.messages)
     waits = _describe_waits(machine, lasso, trace.states[run.start : -1])
     trace = replace(trace, reasons=(*trace.reasons, *waits))
@@ -40,9 +40,9 @@ def explain_stuck_run(
         trace = replace(trace, diagnosis=replace(diagnosis, details=(*diagnosis.details, *waits)))
 
     claim = _describe_lost_goal(machine, prop, run)
-    point = get_work_explorer(machine, prop).find_point_of_no_return(run)
+    point = get_work_explorer(machine, prop).find_point_of_no_return(run, trusts_graph=True)
     if not point.is_exact:
-        claim = Phrase(claim, " (perhaps already earlier)")
+        return replace(trace, decisive=None, certain_after=point.step, turning_point=claim)
     steps = list(trace.steps)
     steps[point.step] = replace(steps[point.step], is_merged=False)  # it needs its own row
     return replace(trace, steps=tuple(steps), decisive=point.step, turning_point=claim)

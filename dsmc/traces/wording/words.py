@@ -263,13 +263,17 @@ def list_causes(trace: TraceData) -> list[str]:
 
 def list_captioned(trace: TraceData) -> list[str]:
     """Return the claims that a diagram states beside their steps."""
-    return [*describe_turning_point(trace), *(one.sentence for one in trace.culprits)]
+    point = describe_turning_point(trace) if trace.certain_after is None else []
+    return [*point, *(one.sentence for one in trace.culprits)]
 
 
 def describe_turning_point(trace: TraceData) -> list[str]:
     """Return the sentence on the point of no return, if the trace has one."""
     if not trace.turning_point:
         return []
+    if trace.certain_after is not None:
+        template = "after {}, {} (perhaps already earlier)"
+        return [fill(template, StepRef(trace.certain_after), trace.turning_point)]
     if trace.decisive == 0:
         return [Phrase("from the start, ", trace.turning_point)]
     return [fill("after {}, {}", StepRef(trace.decisive or 0), trace.turning_point)]
