@@ -267,8 +267,13 @@ IN_OWN_ARM = "w.at(leading) == (w == W.1) and w.at(following) == (w == W.2)"
             "process i[2] { serve(if i == 0 then leader else follower) }",
             "w.at(leading) and w.at(following)",
         ),
+        (
+            "process { match (if forall w in others: w.index > self.index then leader else follower)"
+            " { leader => { serve(leader) } follower => { serve(follower) } } }",
+            IN_OWN_ARM,
+        ),
     ],
-    ids=["procedure", "loop", "empty arm", "threads"],
+    ids=["procedure", "loop", "empty arm", "threads", "quantifier"],
 )
 def test_a_thread_begins_in_its_arm_of_an_opening_match(checked, process, parked):
     text = OPENING.format(process=process, parked=parked)

@@ -572,6 +572,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         first_tests.begins_in_arm,
     ),
     Correction(
+        "quantified-match",
+        "a `match` on the node or the thread's number took a step if its value had a quantifier",
+        first_tests.matches_quantifier,
+    ),
+    Correction(
         "reordered-broadcast",
         "a crash in a synchronous broadcast was missing if its step blocked in another order of receivers",
         affected_faults.may_reorder_broadcast,

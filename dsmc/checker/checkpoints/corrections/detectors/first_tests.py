@@ -1,7 +1,8 @@
 """Finds the threads whose first test in a block took the wrong number of steps in earlier releases.
 
 Up to 0.12.0, an `if` with an evident outcome took none where it committed the thread, and a `match` on the
-node or the thread's number took one. At the start of a process, that `match` still did in 0.13.0.
+node or the thread's number took one. In 0.13.0, that `match` still did at the start of a process, and
+anywhere if its value has a quantifier.
 """
 
 from __future__ import annotations
@@ -36,6 +37,18 @@ def begins_in_arm(_: Job, system: System) -> bool:
     """Return whether the point at which a process begins depends on its node or its thread."""
     counters = Purpose.COUNTER.select(system.variables).values()
     return any(not isinstance(counter.start.value, x.Lit) for counter in counters)
+
+
+def matches_quantifier(job: Job, _: System) -> bool:
+    """Return whether a thread has a `match` on a value that cannot change, and that has a quantifier."""
+    program = procs(unchosen(job))
+    for process in (process for code in program.codes for process in code.processes):
+        constants = Constants(process.thread, program)
+        statements = _walk_steps(process.body, constants)
+        tests = (st.condition for st in statements if isinstance(st, s.If) and continues_step(st))
+        if any(constants.is_constant(test) and any(x.bound_in(test)) for test in tests):
+            return True
+    return False
 
 
 def _walk_steps(block: s.Block, constants: Constants) -> Iterator[s.Statement]:
