@@ -1,6 +1,7 @@
 """Polled cancellation, and the resources that it measures."""
 
 import mmap
+import os
 import signal
 import threading
 import time
@@ -167,6 +168,7 @@ def test_second_ctrl_c_needs_no_poll(press, monkeypatch):
             press()
 
 
+needs_cgroups = pytest.mark.skipif(os.name == "nt", reason="dsmc reads no cgroups on Windows")
 CGROUP_V2 = {
     "self": "0::/a/b",
     "a/b/cpu.max": "max 100",
@@ -181,6 +183,7 @@ CGROUP_V1 = {
 }
 
 
+@needs_cgroups
 @pytest.mark.parametrize("files", [CGROUP_V1, CGROUP_V2])
 def test_cgroup_quotas_apply(files, tmp_path, monkeypatch):
     for name, text in files.items():
@@ -191,6 +194,7 @@ def test_cgroup_quotas_apply(files, tmp_path, monkeypatch):
     assert (resources.cores(), resources.most_bytes()) == (1, 900)
 
 
+@needs_cgroups
 @pytest.mark.parametrize(
     ("quota", "row"), [("memory.max", "anon"), ("memory.limit_in_bytes", "total_rss")]
 )
@@ -205,6 +209,7 @@ def test_other_processes_use_up_a_quota(tmp_path, monkeypatch, quota, row, used,
     assert resources.most_bytes() == limit
 
 
+@needs_cgroups
 @pytest.mark.parametrize(
     ("files", "limit"),
     [

@@ -1,6 +1,7 @@
 """Every command, once, as a process. These run in `make test` however long they take."""
 
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -56,6 +57,8 @@ COMMANDS = {
     "manual": ("faults", 0, "restart"),
     "explain": ("D201", 0, "D201"),
 }
+if os.name == "nt":  # the searches that need a system compiler are left out there
+    COMMANDS["selfcheck"] = ("counter.dsm", 3, "results agree")
 
 
 @pytest.fixture
@@ -77,8 +80,14 @@ def test_command(command, folder):
     places = {"specs": ROOT / "specs", "data": ROOT / "tests/data/release_246d402c"}
     places["python"] = sys.executable
     words = [word.format_map(places) for word in shlex.split(arguments)]
+    # On Windows, a child gets the empty `DSMC_CACHE` only if the variables are passed to it.
     done = subprocess.run(
-        [*DSMC, command, *words], cwd=folder, capture_output=True, text=True, check=False
+        [*DSMC, command, *words],
+        cwd=folder,
+        env=os.environ,
+        capture_output=True,
+        text=True,
+        check=False,
     )
     assert (done.returncode, text in done.stdout + done.stderr) == (code, True), done
 

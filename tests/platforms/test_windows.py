@@ -23,6 +23,11 @@ entry()
 """
 #: In seconds. The quick tests take several times as long under Wine.
 QUICK_TIER_TIMEOUT = 3600
+#: Leaves out the quick tests that need more of Windows than Wine has.
+BEYOND_WINE = (
+    "--ignore=tests/project/test_imports_of_tests.py",  # grimp's extension module does not load
+    "--deselect=tests/cli/test_files.py::test_new_keeps_a_dangling_link",  # no symbolic links
+)
 
 
 def test_the_quick_tests_pass(windows, monkeypatch):
@@ -31,7 +36,7 @@ def test_the_quick_tests_pass(windows, monkeypatch):
     path = f"{windows.variables['PYTHONPATH']};Z:{tools.WINDOWS_TEST_SITE}"
     machine = windows.with_variables(PYTHONPATH=path, PYTHONUTF8="1")
     arguments = ("-m", "pytest", "-p", "dsmc.pytest_plugin", "--tier", "quick")
-    done = machine.run_python(*arguments, timeout=QUICK_TIER_TIMEOUT)
+    done = machine.run_python(*arguments, *BEYOND_WINE, timeout=QUICK_TIER_TIMEOUT)
     assert done.returncode == 0, done.stdout + done.stderr
 
 

@@ -172,7 +172,9 @@ def test_files_name_their_nodes_and_rotated_files_join_by_time(read):
         {name: f"{9 - n} {'stop' if 'boss' in name else 'go'}" for n, name in enumerate(names)},
         "line = '(?P<time>\\d+)'\nevents = { began = 'go', stopped = 'stop' }",
     )
-    files = {node: [e.file for e in entries] for node, entries in logs.entries.items()}
+    files = {
+        node: [Path(e.file).as_posix() for e in entries] for node, entries in logs.entries.items()
+    }
     assert files == {0: ["boss.log"], 1: ["a/app.log.1.gz", "a/app.log"], 2: ["b/app.log"]}
 
 
