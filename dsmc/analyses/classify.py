@@ -16,6 +16,7 @@ from dsmc.checker.limited import report_unknown
 from dsmc.checker.nested.parallel import run_checks
 from dsmc.checker.results import Result
 from dsmc.checker.review.availability import demand_partition, lacks_partition
+from dsmc.checker.review.hazards.added_guarantees import doubt_added_guarantees
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED
@@ -93,12 +94,17 @@ class Matrix(Frozen):
         """Return the warnings about the guarantees that hold, which the spec need not declare."""
         program = program_of(self.job)
         histories = {history.name: history for history in program.histories}
-        holding = [
-            state_guarantee(program, histories[row.history], title)
-            for row in self.rows
-            for title in row.strongest
-        ]
-        return (*warn_of_guarantees(program, holding), *demand_partition(self.job, self.results))
+        fault_classes = _list_fault_classes(self.job, program)
+        holding = []
+        doubts = list(demand_partition(self.job, self.results))
+        for row in self.rows:
+            own = [
+                state_guarantee(program, histories[row.history], title) for title in row.strongest
+            ]
+            holding += own
+            faulty = derive(self.job, faults=fault_classes[row.faults]).job
+            doubts += doubt_added_guarantees(faulty, own)
+        return (*warn_of_guarantees(program, holding), *doubts)
 
 
 class _Task(Frozen):

@@ -217,7 +217,7 @@ def test_the_table(spec: Callable[[str], Path]) -> None:
     assert result.exit_code == 1
     assert f"killed    {path}:5:16  x < N - 1 → x <= N - 1    small violated in 3" in result.output
     assert f"survived  {path}:5:30  guard removed: y < 9\n" in result.output
-    assert result.output.endswith("9 mutants: 5 killed, 4 survived, 0 unknown\n")
+    assert result.output.endswith("9 mutants: 5 killed, 4 survived\n")
 
 
 def test_a_model_with_mistakes_does_not_end_it(spec: Callable[[str], Path]) -> None:
@@ -226,7 +226,7 @@ def test_a_model_with_mistakes_does_not_end_it(spec: Callable[[str], Path]) -> N
     result = CliRunner().invoke(main, args)
     assert result.exit_code == 2
     assert "D403" in result.stderr
-    assert result.stdout.endswith("9 mutants: 5 killed, 4 survived, 0 unknown\n")
+    assert result.stdout.endswith("9 mutants: 5 killed, 4 survived\n")
     data = json.loads(CliRunner().invoke(main, [*args, "--json"]).stdout)
     assert ([m["code"] for m in data["mistakes"]], len(data["mutants"])) == (["D403"], 9)
 
@@ -265,9 +265,7 @@ def test_what_was_found_before_an_interrupt_is_told(
 
     monkeypatch.setattr("dsmc.analyses.mutation.run.check_variant", once)
     result = CliRunner().invoke(main, ["mutate", str(spec(COUNTER))])
-    assert (
-        "2 mutants: 2 killed, 0 survived, 0 unknown; interrupted: 7 were not tried" in result.output
-    )
+    assert "2 mutants: 2 killed, 0 survived; interrupted: 7 were not tried" in result.output
     assert result.exit_code == 3
 
 

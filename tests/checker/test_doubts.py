@@ -274,3 +274,38 @@ def test_a_search_that_is_cut_short_leaves_the_verdicts_unknown(spec):
     assert list_codes(report) == ["D849"]
     assert report.result("ends_high").word == "unknown"
     assert [unmet.unknown for unmet in report.surprises] == [True]
+
+
+@pytest.mark.parametrize("command", ["classify", "cap", "check"])
+@pytest.mark.parametrize("allowance", ["", "allow D881"])
+def test_an_added_guarantee_may_not_rely_on_the_order_of_a_set(run_dsmc, spec, command, allowance):
+    text = f"""history h: register<0..2> = 0
+    message Read
+    message Value(n: 0..2)
+    role Server {{
+      var last: 0..2 = 0
+      on Read {{
+        for n in {{1, 2}} {{ last := n }}  {allowance}
+        reply Value(last)
+      }}
+    }}
+    role Client {{
+      on start {{ begin h.write(2); end h.write; begin h.read; send Read to Server }}
+      on Value(n) {{ end h.read -> n }}
+    }}
+    model m {{ expect cap CP }}"""
+    result = run_dsmc(command, spec(text))
+    expected = (0, False) if allowance else (2, True)
+    assert (result.exit_code, "error[D881]" in result.stderr) == expected, result.output
+
+
+def test_no_cached_result_relies_on_a_model_that_is_gone(run_dsmc, tmp_path, monkeypatch):
+    monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "s.dsm").write_text(READER + "role Idle {}\nguarantee available(h)")
+    (tmp_path / "base.dsm").write_text('import "s.dsm"\nmodel base {}')
+    cut = tmp_path / "cut.dsm"
+    cut.write_text('import "s.dsm"\nmodel cut { faults { partition at most 1 } }')
+    assert run_dsmc("test", "base.dsm").exit_code == 0
+    cut.unlink()
+    assert "error[D861]" in run_dsmc("test", "base.dsm").output

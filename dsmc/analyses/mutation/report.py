@@ -42,10 +42,9 @@ def noticed(mutant: Mutant, *, models: bool) -> str:
 
 def summary(found: Mutated) -> str:
     """The numbers."""
-    counts = [
-        f"{found.count(Fate.KILLED)} killed", f"{found.count(Fate.SURVIVED)} survived",
-        f"{found.count(Fate.UNKNOWN)} unknown",
-    ]  # fmt: skip
+    counts = [f"{found.count(Fate.KILLED)} killed", f"{found.count(Fate.SURVIVED)} survived"]
+    if unknown := found.count(Fate.UNKNOWN):
+        counts.append(f"{unknown} unknown")
     told = f"{len(found.mutants)} mutants: {', '.join(counts)}"
     for count, what in ((found.same, "equivalent to the original"), (found.invalid, "invalid")):
         told += f"; {count} more {'is' if count == 1 else 'are'} {what}" if count else ""

@@ -76,6 +76,11 @@ def lacks_partition(job: Job) -> bool:
     return has_links and not _has_model_with_partition(job)
 
 
+def needs_other_model(job: Job) -> bool:
+    """Return whether a model states `available`, but leaves it to another one to try a partition."""
+    return bool(_map_availability(unchosen(job))) and not _mentions_partition(job)
+
+
 def _map_availability(program: Program) -> dict[str, Promise]:
     return {p.property: p for p in program.promises if p.guarantee == "available"}
 

@@ -30,8 +30,8 @@ def build_document(matrix: Matrix, *, traces: bool) -> Document:
     notes = list(describe_unused(list_unused_settings(matrix.job)))
     if matrix.unpartitioned:
         notes.append(
-            f"not classified: the availability of {', '.join(matrix.unpartitioned)}, because no model"
-            " has a partition; see `dsmc cap`"
+            f"not classified: the availability of {', '.join(matrix.unpartitioned)}, because no partition"
+            " is declared; see `dsmc cap`"
         )
     return Document(
         title(matrix.report),

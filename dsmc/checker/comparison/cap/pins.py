@@ -8,20 +8,26 @@ show, so the report names the property that was not violated.
 from __future__ import annotations
 
 import time
+from collections.abc import Iterable, Iterator
 
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.checker.comparison.cap.classes import Class, Classification, Row
 from dsmc.checker.comparison.cap.search import ClassSearch, VariantChecker
 from dsmc.checker.expectations import find_expected_class
-from dsmc.checker.inputs.partitions import PartitionScope
+from dsmc.checker.inputs.partitions import Faults, PartitionScope
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry, Surprise
+from dsmc.checker.review.hazards.added_guarantees import doubt_added_guarantees
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import catch_stop
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.pitfalls import warn_of_guarantees
+from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import ExpectClass
+from dsmc.frontend.variants import derive
+from dsmc.ir.history import Promise
 from dsmc.ir.system import Assertion
 
 _LOG_LABEL = "cap"
@@ -42,6 +48,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
             found = search.classify()
+            doubts = list(doubt_consistency(report.job, found))
     if caught.reason:
         undecided = Surprise(expected.text, f"unknown ({caught.reason})", unknown=True)
         surprises = (*report.surprises, undecided)
@@ -53,6 +60,7 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
     )
     # These warnings, such as that of a failed audit, qualify the class.
     warnings = [warning for nested in search.reports.values() for warning in nested.warnings]
+    warnings += doubts
     warnings += warn_of_guarantees(program_of(report.job), found.list_holding())
     report = replace(
         report,
@@ -65,6 +73,22 @@ def check_expected_class(report: Report, options: Options, check: VariantChecker
     if unmet := compare_class(expected, found):
         return replace(report, surprises=(*report.surprises, unmet))
     return replace(report, notes=(*report.notes, f"the CAP class is {expected.name}, as expected"))
+
+
+def doubt_consistency(job: Job, found: Classification) -> Iterator[Diagnostic]:
+    """Yield the pitfalls on which a guarantee of consistency relies that the spec does not state itself."""
+    for row in found.rows:
+        promise = row.requirement.promise
+        is_added = not (row.requirement.is_declared or row.availability)
+        if promise and is_added and row.during.verdict is Verdict.HOLDS:
+            yield from doubt_under_faults(job, promise, row.partitioned.faults)
+
+
+def doubt_under_faults(job: Job, promise: Promise, tried: Iterable[Faults]) -> Iterator[Diagnostic]:
+    """Yield the pitfalls on which a guarantee relies, given that it holds with each of some faults."""
+    for faults in tried:
+        faulty = derive(job, faults=[*faults.others, *faults.partitions]).job
+        yield from doubt_added_guarantees(faulty, [promise])
 
 
 def _describe_assertions(own_check: Report, search: ClassSearch) -> list[str]:
