@@ -175,6 +175,20 @@ def test_classify_leaves_out_availability_without_a_partition(run_dsmc, spec):
     assert "not classified: the availability of h" in result.stdout
 
 
+@pytest.mark.parametrize("command", ["check", "cap", "classify"])
+@pytest.mark.parametrize("guarantee", ["linearizable", "sequential"])
+def test_a_stated_guarantee_that_nothing_exercises_is_unknown(run_dsmc, spec, command, guarantee):
+    text = f"""const N = 1
+    history h: register<0..1> = 0
+    role Client {{ action read when N == 2 {{ begin h.read; end h.read -> 0 }} }}
+    guarantee {guarantee}(h)
+    """
+    result = run_dsmc(command, spec(text))
+    assert (result.exit_code, "unknown" in result.stdout) == (3, True), result.output
+    accepted = spec(text + f"model m {{ expect {guarantee} vacuous }}")
+    assert run_dsmc(command, accepted).exit_code == 0
+
+
 @pytest.mark.parametrize("command", ["check", "test", "prove"])
 def test_a_property_that_no_model_exercises_is_unknown_in_json(run_dsmc, spec, command):
     result = run_dsmc(
