@@ -8,6 +8,12 @@ import dsmc
 from dsmc.checker import countdown
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.countdown import Countdown
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.stuck.caching import recall_or_search
+from dsmc.checker.strategies.stuck.driver import Proof, StuckAnswer
+from dsmc.checker.strategies.stuck.methods import StuckQuestion
+from dsmc.frontend.variants import derive
 
 #: `low` is violated at once. The others need all 90,000 states.
 GRID = """var a: 0..299 = 0
@@ -137,3 +143,25 @@ def test_keep_going_excludes_first(run_dsmc, spec):
     done = run_dsmc("check", spec(SMALL), "--first", "--keep-going")
     assert done.exit_code == 2
     assert "--keep-going cannot be combined with --first" in done.output
+
+
+@pytest.mark.parametrize("word", ["unreachable", "impossible", "reachable", "possible"])
+def test_a_word_for_a_witness_accepts_no_verdict_of_an_invariant(run, word):
+    with pytest.raises(dsmc.SpecError, match="D406"):
+        run(SMALL + f"model main {{ expect low {word} }}")
+
+
+@pytest.mark.parametrize("has_ended", [False, True])
+def test_a_search_for_stuck_states_that_the_end_may_cut_short_is_not_cached(
+    spec, tmp_path, has_ended
+):
+    (job,) = dsmc.load(spec(SMALL))
+    variant = derive(job)
+    question = StuckQuestion(variant.program, variant.system, ("low",))
+    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    check = CheckContext(job, dsmc.Options(), Runner(dsmc.Limits()), cache)
+    if has_ended:
+        check.runner.countdown.end()
+    proof = Proof("fresh messages", needs_rest=False, fails_assertion=False, note="")
+    recall_or_search(check, question, lambda: {"low": StuckAnswer(proof=proof)})
+    assert bool(recall_or_search(check, question, dict)) is not has_ended

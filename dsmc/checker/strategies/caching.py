@@ -13,7 +13,7 @@ from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 
 
-def _is_final(runner: Runner, cut_short: str) -> bool:
+def is_final(runner: Runner, cut_short: str = "") -> bool:
     """Return whether another check would find the same, so that the findings may be cached.
 
     `cut_short` says why an explanation ended early, if it did.
@@ -60,7 +60,7 @@ class VariantCache:
 
         Findings that a limit has cut short are not stored, and neither are any later versions of them.
         """
-        if not _is_final(runner, cut_short):
+        if not is_final(runner, cut_short):
             self.is_partial = True
         if self._work is None:
             self._work = sum(entry.work for entry in runner.log[self._first_log_index :])

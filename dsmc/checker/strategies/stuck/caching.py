@@ -12,6 +12,7 @@ from typing import TypeAlias
 from dsmc.checker.cache.key import LINE_NUMBER, key_of
 from dsmc.checker.cache.store import miss_on_error
 from dsmc.checker.nested import CheckContext
+from dsmc.checker.strategies.caching import is_final
 from dsmc.checker.strategies.stuck.driver import Proof, StuckAnswer
 from dsmc.checker.strategies.stuck.methods import StuckQuestion
 
@@ -39,7 +40,8 @@ def recall_or_search(
 
     answers = search()
     is_proved = all(answer.proof and not answer.unsettled_loop for answer in answers.values())
-    if is_proved and not check.runner.warnings:  # the cache would lose a warning
+    # After a proof, the search may still have been looking for a loop that unsettles the condition.
+    if is_proved and is_final(check.runner):
         entry = {
             name: {"proof": answer.proof, "endless": answer.is_endless}
             for name, answer in answers.items()
