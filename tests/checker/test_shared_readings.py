@@ -25,6 +25,14 @@ role Author { start { b.send(1); send Post(1) to Reader; b.send(2); send Post(2)
 role Reader { on Post(n) { b.deliver(n) } }
 guarantee fifo_order(b)
 """
+SAGA = """history s: saga<1..1>
+role Shop {
+  var stage: 0..2 = 0
+  on start { stage := 1 }
+  timeout finish when stage == 1 { s.begin; s.step(1); s.end(true); stage := 2 }
+}
+guarantee exactly_once(s)
+"""
 
 
 @pytest.fixture
@@ -67,3 +75,25 @@ def test_a_limit_shows_no_reading(run):
     report = run(text, limits=dsmc.Limits(states=50), hunt=False, engine="python")
     assert "no_duplication" not in str(report)
     assert report.result("fifo_order").word == "unknown"
+
+
+def test_a_reading_turns_no_event_into_a_step(run):
+    text = SAGA.replace("  timeout", "  timeout announce when stage == 1 { s.begin }\n  timeout")
+    report = run(text + "ltl at_once { always (Shop.stage == 1 implies next Shop.stage == 2) }")
+    assert report.result("at_once").word == "holds"
+    assert not report.surprises
+
+
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [(SAGA, "all_or_compensated_at_rest"), (RELIABLE, "no_blocking_at_rest")],
+    ids=["two parts", "one part"],
+)
+def test_a_property_may_have_the_name_of_a_part_of_a_reading(run, text, name):
+    report = run(text + f"var is_fine: bool = false\ninvariant {name} {{ is_fine }}")
+    assert [unmet.property for unmet in report.surprises] == [name]
+
+
+def test_a_model_cannot_name_a_part_of_a_shared_reading(run):
+    with pytest.raises(dsmc.SpecError, match="D407"):
+        run(SAGA + "model m { expect all_or_compensated_at_rest holds }")

@@ -3,6 +3,10 @@
 They join the spec's system as further guarantees, which spares a correct design a second search. Only their
 proofs are used. Most violations of a reading follow from one of its guarantee, and are not worth explaining.
 So `decide` gives a reading that is not proved here a system of its own, if its guarantee holds.
+
+A step is progress if it changes the state, which includes the observers. Example: a timeout only records
+`s.begin`, which `exactly_once` ignores and its reading does not. The reading would turn that into a step, and
+so change what `next`, fairness and rest mean for the spec's own properties. Such a spec shares nothing.
 """
 
 from __future__ import annotations
@@ -13,6 +17,9 @@ from dsmc.checker.options import Options
 from dsmc.checker.strategies.queries import expects_counts
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import list_properties
+from dsmc.frontend.lower.inspection import find_synchronous_kinds
+from dsmc.frontend.lower.selection import may_count_as_progress
+from dsmc.frontend.lower.stuttering import Network
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import find_all_readings
 from dsmc.frontend.variants import JobVariant, derive
@@ -41,9 +48,22 @@ def share_readings(job: Job, options: Options) -> JobVariant | None:
 
     variant = derive(job, guarantees=promises.values())
     try:
-        return variant if variant.system.observers else None
+        is_harmless = bool(variant.system.observers) and not _may_add_progress(variant)
     except Mistakes:  # a further observer may exceed a limit of the language
         return None
+    return variant if is_harmless else None
+
+
+def _may_add_progress(variant: JobVariant) -> bool:
+    """Return whether the added observers might make a step count for one of the spec's own properties."""
+    system = variant.system
+    shared = list_shared_names(variant)
+    added = {
+        observer.variable for observer in system.observers if observer.promise.property in shared
+    }
+    own = [prop for prop in system.properties if prop.name not in shared]
+    network = Network(system.channels, find_synchronous_kinds(variant.program))
+    return may_count_as_progress(added, system.actions, own, network)
 
 
 def list_shared_names(variant: JobVariant) -> frozenset[str]:

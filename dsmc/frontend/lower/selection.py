@@ -15,11 +15,11 @@ mapping of a `refines` undefined.
 from __future__ import annotations
 
 import functools
-from collections.abc import Callable
+from collections.abc import Callable, Container, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import has_quiescent_part, is_temporal
-from dsmc.frontend.lower.stuttering import may_change_only
+from dsmc.frontend.lower.stuttering import Network, describe_network, may_change_only
 from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
@@ -95,9 +95,20 @@ def _is_needed(promise: Promise, lowered: Program) -> bool:
     if lowered.unselected.keeps_errors and not is_temporal(lowered, promise):
         return True  # its observer reports an ill-formed history as a range error
     variables = _list_variables(promise, lowered)
-    for action in lowered.actions:
-        is_relevant = any(_depends_on_progress(prop, action) for prop in lowered.properties)
-        if is_relevant and may_change_only(action, variables, lowered):
+    network = describe_network(lowered)
+    return may_count_as_progress(variables, lowered.actions, lowered.properties, network)
+
+
+def may_count_as_progress(
+    variables: Container[str],
+    actions: Iterable[y.Action],
+    properties: Sequence[y.Property],
+    network: Network,
+) -> bool:
+    """Return whether a step that changes only some variables might matter to one of the properties."""
+    for action in actions:
+        is_relevant = any(_depends_on_progress(prop, action) for prop in properties)
+        if is_relevant and may_change_only(action, variables, network):
             return True
     return False
 
