@@ -23,12 +23,12 @@ def list_consequences(report: Report) -> list[Result]:
         if result.name in failing and cause.name not in failing:
             continue  # no other run explains why the model fails
         has_no_own_bug = bool(result.follows_from) and _has_no_own_bug(result, cause)
-        if has_no_own_bug or _fails_before_rest(result):
+        if has_no_own_bug or fails_before_rest(result):
             consequences.append(result)
     return consequences
 
 
-def _fails_before_rest(result: Result) -> bool:
+def fails_before_rest(result: Result) -> bool:
     """Return whether the run of a guarantee's part at rest violates the guarantee itself on the way.
 
     Such a run shows the same kind of failure again, followed by the work that was left.

@@ -165,7 +165,14 @@ def test_a_run_at_rest_is_omitted_if_it_violates_the_guarantee_on_the_way(run, m
     text = """history s: saga<1..2>
     role Shop { process { s[self].begin; s[self].end; s[self].step(1) } }
     guarantee all_or_compensated(s)"""
+    announced = []  # a slow check prints these before its report
+    monkeypatch.setattr(
+        "dsmc.cli.process.progress.Display.add",
+        lambda _, line, trace, text: announced.append(trace),
+    )
     output = run(text, "check").stdout
+    assert announced
+    assert not any("quiescent" in trace.headline for trace in filter(None, announced))
     assert "all_or_compensated_at_rest  violated" in output
     assert "only because" not in output
     assert output.count("  start\n") == 1
