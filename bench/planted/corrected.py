@@ -37,7 +37,7 @@ _NEXT_STEP = (
 _SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
 _RECORDED = "histories/test_recorded_events.py::test_"
 _CAPTURED = "frontend/test_captured_names.py::test_a_name_keeps_its_meaning"
-_IMPORTED = "frontend/test_imported_names.py::test_an_import_means_what_the_file_does"
+_RESOLVER = "frontend/test_resolver.py::test_"
 _DROPPED = "frontend/test_dropped_code.py::test_"
 _LATER_PASS = "frontend/test_later_passes.py::test_verdict"
 
@@ -119,25 +119,13 @@ CORRECTED = {
         "frontend/test_indexed_sets.py::test_an_index_selects_a_member[others]",
         Edit("frontend.typecheck.expressions", " and not _is_whole_role(of):", " and False:"),
     ),
-    "0.13.0: a constant sees the type parameters of its first use": Fault(
-        f"{_CAPTURED}[a constant]",
-        Edit(
-            "frontend.typecheck.scope",
-            "self.with_generics({})",
-            "self.with_generics(self.generics)",
-        ),
-    ),
-    "0.13.0: the calling role hides a top-level name": Fault(
-        f"{_CAPTURED}[a function's default]",
-        Edit("frontend.typecheck.scope", "return reading is not Reading.TOP_LEVEL", "return True"),
+    "0.13.0: a name in a pattern compares with a namesake": Fault(
+        f"{_RESOLVER}a_second_meaning_is_an_error_that_its_edits_mend[an outer pattern]",
+        Edit("frontend.typecheck.resolver.patterns", " and is_prelude(name.span.source):", ":"),
     ),
     "0.13.0: a standard component calls the user's function": Fault(
         f"{_CAPTURED}[a built-in method]",
-        Edit(
-            "frontend.typecheck.expansion.instances",
-            "replace(moved.function, name=name)",
-            "moved.function",
-        ),
+        Skip("frontend.typecheck.expansion.copying", "Copier._has_unseen_rival", "False"),
     ),
     "0.13.0: an operator skips an undefined operand": Fault(
         f"{_DROPPED}an_operator_evaluates_all_its_operands",
@@ -147,37 +135,21 @@ CORRECTED = {
         f"{_DROPPED}a_role_gets_its_block_through_an_alias",
         Edit(
             "frontend.typecheck.expansion.instances",
-            "{inner: inner.component.members for",
-            "{inner: () for",
+            "(inner, inner.component.members) for",
+            "(inner, ()) for",
         ),
     ),
     "0.13.0: a role that is passed to an instance lacks its code": Fault(
-        f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an imported role]",
+        f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an alias with parameters]",
         Edit("frontend.typecheck.expansion.instances", "if is_meant and", "if False and"),
     ),
     "0.13.0: the importer's overload replaces that of a clock": Fault(
-        f"{_IMPORTED}[a clock's function]",
-        Skip("frontend.typecheck.expansion.namespaces", "_set_apart", "entry"),
-    ),
-    "0.13.0: a top-level function of an import hides that of its role": Fault(
-        f"{_IMPORTED}[a method of a node]",
-        Edit("frontend.typecheck.expansion.namespaces", "namesake.name if namesake else ", ""),
-    ),
-    "0.13.0: the importer's symbols hide a tuple of an imported role": Fault(
-        f"{_IMPORTED}[a part of a tuple]",
-        Skip("frontend.typecheck.expansion.renaming", "Renamer._is_contested_member", "False"),
+        f"{_RESOLVER}a_component_does_not_see_the_importers_overload",
+        Edit("frontend.typecheck.functions", " if option.node.span in ident.among]", "]"),
     ),
     "0.13.0: a role's variable hides the index of a node from a component": Fault(
-        "frontend/test_imported_names.py::test_a_role_does_not_hide_a_built_in_member_from_a_component",
-        Skip("frontend.typecheck.expansion.renaming", "Renamer._sees_variable", "True"),
-    ),
-    "0.13.0: an instance hides the declarations of an import of its name": Fault(
-        f"{_IMPORTED}[an instance that is named like the import]",
-        Skip("frontend.typecheck.expansion.namespaces", "Project._separate_members", "None"),
-    ),
-    "0.13.0: an imported fault ignores the variables of its node": Fault(
-        f"{_IMPORTED}[a node's variable in a condition]",
-        Skip("frontend.typecheck.names", "_is_of_target", "False"),
+        f"{_RESOLVER}a_role_does_not_hide_a_built_in_member_from_a_component",
+        Skip("frontend.typecheck.resolver.uses", "UseResolver._is_built_in", "False"),
     ),
     "0.13.0: an abstract call loses its delay bound": Fault(
         "frontend/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",

@@ -45,7 +45,7 @@ def describe_clause(
 
 
 def _list_qualified(node: Node) -> Iterator[tuple[Span, str]]:
-    """Yield the place and the full text of each name in a node that an import qualifies."""
+    """Yield the place and the full text of each name in a node that an instance qualifies."""
     match node:
         case ast.Word(name, ast.Number(number)) | ast.Numbered(ast.Name(ast.Ident(name)), number):
             yield node.span, f"{name}.{number}"

@@ -182,7 +182,7 @@ def test_rows_may_test_labels(spec):
 @pytest.mark.slow
 def test_rows_of_an_imported_spec(spec, tmp_path):
     (tmp_path / "store.dsm").write_text(write_in_place(faults="crash Store"))
-    (job,) = load(spec('import "store.dsm" as a\nfaults { crash a.Store }'))
+    (job,) = load(spec('import "store.dsm"\nfaults { crash Store }'))
     assert words(check(job))["atomicity"] == "violated"
 
 

@@ -18,7 +18,7 @@ role B {
   stable term: 0..2 = 1
   var accepted: bool = false
   var greeted: bool = false
-  on Append(term) { accepted := true }
+  on Append(self.term) { accepted := true }
   on Hello { greeted := true }
 }
 invariant i { not B.1.accepted }

@@ -69,9 +69,9 @@ def test_numbers_are_reused_only_if_the_default_is_exceeded(spec, text, expected
     assert is_endless(infer_endless_calls(job)) == expected
 
 
-def test_an_instance_in_a_named_import_is_inferred(spec):
+def test_an_instance_in_an_import_is_inferred(spec):
     spec(write(LOOP), "part.dsm")
-    (job,) = load(spec('import "part.dsm" as part'))
+    (job,) = load(spec('import "part.dsm"'))
     assert is_endless(infer_endless_calls(job))
 
 

@@ -205,7 +205,7 @@ message Answer
 role Server[2] { on Request { reply Answer } }
 role Client {
   var done: bool
-  process { pick s in Server; send Request to s; receive { Answer from s { done := true } } }
+  process { pick s in Server; send Request to s; receive { Answer from == s { done := true } } }
 }
 faults { crash Server at most 1 }
 """

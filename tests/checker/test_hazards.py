@@ -336,7 +336,7 @@ def test_a_pitfall_is_reported_only_where_it_matters(codes, text, expected):
     assert codes(text) == expected
 
 
-@pytest.mark.parametrize("code", ["D804", "D805", "D806", "D809", "D810", "D812"])
+@pytest.mark.parametrize("code", ["D804", "D805", "D806", "D810", "D812"])
 def test_the_front_end_gives_the_editor_what_needs_no_search(spec, code):
     (job,) = load(spec(CODES[code].wrong))
     assert [warning.code for warning in estimate_warnings(job)] == [code]

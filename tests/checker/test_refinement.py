@@ -333,12 +333,6 @@ def test_a_counterexample_to_induction_begins_anywhere(write):
     assert "  x: 5 → 6" in result.trace.reasons
 
 
-def test_named_imports_keep_their_refinements(write):
-    concrete = f'import "{ROOT}/specs/two_phase_refinement.dsm" as a {{ const N = 2 }}'
-    report = check(write(concrete), Options(properties=("a.tcommit",)))
-    assert [result.word for result in report.results] == ["holds"]
-
-
 @pytest.mark.parametrize(
     ("concrete", "abstract", "mapping", "code"),
     [

@@ -79,7 +79,7 @@ async def test_definition_of_a_label(edit):
         "action a {\nvar n = 0; ¦n += 1 }",
         "enum C {\n    put(v: bool) }; var c: C = ¦put(true)",
         "enum C {\nput(v: bool) }; var c: C = put(¦v: true)",
-        "message M; role R {\nvar l: R; on M from ¦l {}; on M from others {} }",
+        "message M; role R {\nvar l: R; on M from == ¦l {}; on M from others {} }",
         "role R {\nltl p { true } }; model m { expect ¦p holds }",
         "event won; role R { action a { emit won(1) }\nvar won: bool; action b { ¦won := true } }",
         "event won(\n    n: bool); role R { var n: bool; action a { emit won(¦n: true) } }",

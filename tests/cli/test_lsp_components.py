@@ -1,4 +1,4 @@
-"""Navigation, completion and renaming across components and named imports. `¦` marks the cursor."""
+"""Navigation, completion and renaming across components and imports. `¦` marks the cursor."""
 
 import pytest
 
@@ -7,7 +7,7 @@ from dsmc.cli.lsp.references import RenameError, plan_rename
 from dsmc.cli.lsp.suggestions import complete, explain_word
 from dsmc.cli.lsp.users import Index
 
-LIBRARY = """const N = 1
+LIBRARY = """const FIRST = 1
 component Link<A, B> {
   const N = 1
   message Data(n: 0..N)
@@ -19,13 +19,13 @@ component Link<A, B> {
   }
 }
 """
-MAIN = """import "library.dsm" as lib { const N = 2 }
+MAIN = """import "library.dsm"
 import "std/retry.dsm"
 const N = 3
-role Client { use link: lib.Link<Client, Server> { const N = 2 }; on start { link.put() } }
+role Client { use link: Link<Client, Server> { const N = 2 }; on start { link.put() } }
 role Server {
-  use link: lib.Link<Client, Server> { const N = 2 }
-  var sent: 0..N = lib.N
+  use link: Link<Client, Server> { const N = 2 }
+  var sent: 0..N = FIRST
   on link.take(n) { sent := n }
 }
 role Peer { use rpc: Retry<Peer, Peer, bool>; on rpc.deliver(p, b) { skip } }
@@ -54,9 +54,8 @@ def locate(spans):
         ("lose ¦link", ("m", 4)),
         ("1.link.¦sent", ("l", 5)),
         ("Server.1.¦sent", ("m", 7)),
-        ("lib.¦Link", ("l", 2)),
-        ("lib.¦N", ("l", 1)),
-        ("lib { const ¦N", ("l", 1)),
+        ("link: ¦Link", ("l", 2)),
+        ("= ¦FIRST", ("l", 1)),
         ("> { const ¦N", ("l", 3)),
         ("0..¦N", ("m", 3)),
         ("rpc: ¦Retry", ("r", 4)),
@@ -79,7 +78,7 @@ def test_hover_and_completion(tmp_path):
         "take",
     }
     document, word = open_at(tmp_path, "rpc: ¦Retry")
-    assert [one.name for one in complete(document, word.start)] == ["Retry"]
+    assert [one.name for one in complete(document, word.start)] == ["Retry", "Link"]
 
 
 @pytest.mark.parametrize(
@@ -89,7 +88,6 @@ def test_hover_and_completion(tmp_path):
         ("on link.¦take", "l8 l9 m8"),
         ("lose ¦link", "m4 m4 m6 m8 m11 m12"),
         ("> { const ¦N", "l3 l4 l5 l8 m4 m6"),
-        ("as ¦lib", "m1 m4 m6 m7"),
     ],
 )
 def test_rename(tmp_path, marked, lines):
@@ -103,8 +101,8 @@ def test_a_standard_component_cannot_be_renamed(tmp_path):
 
 
 @pytest.mark.parametrize(("word", "line"), [("yes)", 1), ("other =", 3)])
-def test_a_name_in_an_arm_is_resolved_as_the_type_checker_does(tmp_path, word, line):
-    text = """enum Answer { yes, other(n: bool) }
+def test_a_name_in_an_arm_is_resolved_as_the_resolver_does(tmp_path, word, line):
+    text = """enum Answer { yes, maybe(n: bool) }
     fun f(o: option<Answer>) = match o { some(yes) => true,
       some(other) => other == yes, none => false }"""
     document = Document(tmp_path / "main.dsm", {tmp_path / "main.dsm": text}, Index())

@@ -12,7 +12,7 @@ enum Phase { idle, busy }
 var x: 0..N
 var phase: Phase
 var same: bool
-role R { var x: bool }
+role R { var z: bool }
 """
 CONCRETE = """const N = 1
 var x: 0..N
@@ -21,7 +21,7 @@ refines spec of "abstract.dsm" {
   const N = N
   x = N - x
   phase = if same then busy else idle
-  hide R.x
+  hide R.z
 }
 """
 
@@ -44,7 +44,7 @@ def locate(spans):
         ("¦x = N", "a3"),
         ("- ¦x", "c2"),
         ("¦busy", "a2"),
-        ("R.¦x", "a6"),
+        ("R.¦z", "a6"),
     ],
 )
 def test_definition(tmp_path, marked, place):

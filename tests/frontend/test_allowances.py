@@ -6,7 +6,7 @@ from dsmc import load
 from dsmc.base.diagnostics.codes import CODES
 from dsmc.base.diagnostics.severity import SEVERITIES, Severity
 from dsmc.checker.checkpoints.inputs import normalise
-from dsmc.cli.lsp.problems import find_fix
+from dsmc.cli.lsp.problems import list_fixes
 from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax.format import format_source
 from tests.support.spec_files import list_diagnostics
@@ -22,8 +22,9 @@ def list_codes(path):
 def test_the_quick_fix_accepts_the_example(spec, code):
     text = CODES[code].wrong
     (doubt,) = list_diagnostics(spec(text))
-    fix = find_fix(doubt)
-    assert list_codes(spec(text[: fix.span.start] + fix.text + text[fix.span.end :])) == []
+    (fix,) = list_fixes(doubt)
+    ((span, new),) = fix.edits
+    assert list_codes(spec(text[: span.start] + new + text[span.end :])) == []
 
 
 @pytest.mark.parametrize(

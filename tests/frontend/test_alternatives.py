@@ -31,7 +31,7 @@ REPLIES = NESTED_TYPES + "enum Reply { fresh(v: 0..1), cached(age: bool, v: 1..3
          "if a.high in {none, some(2)} then a.low else 9"),
         ("(0..2, 0..2)", "(0, n) | (n, 1)", "n", "if a.0 == 0 then a.1 else if a.1 == 1 then a.0 else 9"),
         ("(0..2, 0..2)", "(0 | 1, 1 | 2)", "1", "if a.0 < 2 and a.1 > 0 then 1 else 9"),
-        ("((0..2, 0..2), 0..2)", "((n, _) | (_, n), n)", "n", "if a.1 in {a.0.0, a.0.1} then a.1 else 9"),
+        ("((0..2, 0..2), 0..2)", "((n, _) | (_, n), == n)", "n", "if a.1 in {a.0.0, a.0.1} then a.1 else 9"),
         ("option<Reply>", "some(fresh(n) | cached(true, n))", "n",
          "match a { some(fresh(n)) => n, some(cached(true, n)) => n, else => 9 }"),
     ],
@@ -147,11 +147,11 @@ role S[2] {{
     [
         ("", "on M(none | some(gone), n) { got := n }"),
         ("fifo", "on M(some(fresh(v) | cached(_, v)), _) when v > got { got := v }"),
-        ("synchronous", "on M(some(fresh(v) | cached(_, v)), v) { got := v }"),
+        ("synchronous", "on M(some(fresh(v) | cached(_, v)), == v) { got := v }"),
         ("fair", "on M(n: got + 1 | 3) { got := got + 1 }"),
-        ("", "on M(some(fresh(v) | cached(_, v)), v | 1) { got := v }"),
+        ("", "on M(some(fresh(v) | cached(_, v)), == v | 1) { got := v }"),
         ("", "process { let k = got + 2\n"
-             "receive { M(some(fresh(v) | cached(_, v)), k | 0) { skip; got := v } } }"),
+             "receive { M(some(fresh(v) | cached(_, v)), == k | 0) { skip; got := v } } }"),
         ("", "on[2] M(some(fresh(v) | cached(_, v)), _) { await got < v; got := v }"),
         ("", "on 2 of M(some(fresh(v) | cached(_, v)), n) as acks { got := sum(a.0 * a.1 for a in acks) }"),
         ("", "process { receive 1 of M(none | some(gone), n) { got := n } }"),
@@ -171,8 +171,8 @@ def test_message_patterns_agree_with_the_reference_interpreter(option, code):
     [
         ("on M(some(fresh(v) | gone), _) { got := v }", ["D327"]),
         ("on M(some(frehs(v) | cached(_, v)), _) { got := v }", ["D201"]),
-        ("on M(_, got | 1 | true) { skip }", ["D301"]),
-        ("on 2 of M(_, got | 1) { skip }", ["D328"]),
+        ("on M(_, self.got | 1 | true) { skip }", ["D301"]),
+        ("on 2 of M(_, self.got | 1) { skip }", ["D328"]),
         ("on 2 of M(some(fresh(v) | cached(_, v)), _) { got := v }", ["D328"]),
         ("on M(_, min(1 | 2, 3)) { skip }", ["D109"]),
         ("action a { send M(none | some(gone), 1) to R }", ["D109"]),
@@ -224,9 +224,9 @@ def test_alternatives_in_an_imported_file_and_a_component(tmp_path):
     (tmp_path / "lib.dsm").write_text(f"""{REPLIES}message M(r: Reply)
     fun age(r: Reply) = match r {{ fresh(K | 0) | gone => 0, cached(_, v) | fresh(v) => v }}
     component Count {{ var seen: bool = false; on M(gone | fresh(K)) {{ seen := true }} }}""")
-    main = """import "lib.dsm" as lib
-    role R { use count: lib.Count; on start { send lib.M(lib.gone) to R } }
-    fun f(r: lib.Reply) = match r { lib.gone | lib.fresh => 0, lib.cached => lib.age(r) }"""
+    main = """import "lib.dsm"
+    role R { use count: Count; on start { send M(gone) to R } }
+    fun f(r: Reply) = match r { gone | fresh => 0, cached => age(r) }"""
     assert list_problems(tmp_path, main) == []
 
 

@@ -89,8 +89,8 @@ def test_faults_of_a_queue(checked, faults, violated):
 def test_a_fault_without_a_target_strikes_an_imported_queue(checked, tmp_path, fault, violated):
     library = tmp_path / "library.dsm"
     library.write_text(QUEUE)
-    report = checked(f'import "{library}" as east\nfaults {{ {fault} at most 1 }}')
-    assert f"east.{violated}" in list_violated(report)
+    report = checked(f'import "{library}"\nfaults {{ {fault} at most 1 }}')
+    assert violated in list_violated(report)
 
 
 def test_a_fault_without_a_target_strikes_a_nested_instance(checked):

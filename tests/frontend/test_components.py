@@ -1,4 +1,4 @@
-"""Components and named imports mean the same as their code pasted in."""
+"""Components mean the same as their code pasted in."""
 
 import pytest
 
@@ -6,16 +6,12 @@ from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.checker.api import check, compile_job, warnings
-from dsmc.checker.details.configuration import read_configuration
-from dsmc.frontend.project import Overrides, load_draft
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
 from dsmc.ir.print import print_system
 from dsmc.traces.scenarios.export import export_scenario
 from tests.support.agreement import assert_c_agrees, by_reference
-from tests.support.common import ROOT, is_many_profile, system_of, words
-from tests.support.generator import generate
-from tests.support.generator.shapes import SHAPES
+from tests.support.common import ROOT, system_of, words
 from tests.support.spec_files import check_verdicts, load_files
 
 RELAY = """component Relay<Group, T> {
@@ -95,10 +91,10 @@ def test_instances_do_not_interfere(tmp_path):
         const value = 0
         enum Mine { idle, origin }
         component Outer<G> {
-          use relay: Relay<G, 0..1>
+          use nested: Relay<G, 0..1>
           var got: bool = false
-          action go when relay.sent == 0 { relay.post(1) }
-          on relay.deliver(_, v) { got := v == 1 }
+          action go when nested.sent == 0 { nested.post(1) }
+          on nested.deliver(_, v) { got := v == 1 }
         }
         role Peer[2] {
           use relay: Relay<Peer, bool> { const LIMIT = value + 2 }
@@ -107,17 +103,17 @@ def test_instances_do_not_interfere(tmp_path):
           on relay.deliver { mine := origin }
         }
         invariant untouched { forall p in Peer: p.mine == idle and p.relay.phase == relay.idle }
-        invariant limits { relay.LIMIT == 2 and outer.relay.LIMIT == 1 }
-        reachable inner { Peer.1.outer.got and Peer.1.outer.relay.phase == outer.relay.Phase.busy }
-        reachable flying { outer.relay.Data(_) in network and relay.Data(_) not in network }
-        reachable rests by action outer.relay.rest
-        reachable can { enabled(Peer.1.outer.relay.rest) and not enabled(outer.go) }
+        invariant limits { relay.LIMIT == 2 and outer.nested.LIMIT == 1 }
+        reachable inner { Peer.1.outer.got and Peer.1.outer.nested.phase == outer.nested.Phase.busy }
+        reachable flying { outer.nested.Data(_) in network and relay.Data(_) not in network }
+        reachable rests by action outer.nested.rest
+        reachable can { enabled(Peer.1.outer.nested.rest) and not enabled(outer.go) }
         """,
         relay=RELAY,
     )
     found = check_verdicts(job)
     assert set(found.values()) == {"holds"}
-    assert {"relay.bounded", "outer.relay.bounded", "inner"} < found.keys()
+    assert {"relay.bounded", "outer.nested.bounded", "inner"} < found.keys()
     assert not warnings(job)
 
 
@@ -187,49 +183,8 @@ def test_processes_labels_and_events(tmp_path):
     assert [event.name for event in compile_job(job).events] == ["a.worked", "b.worked"]
 
 
-COUNTER = """spec counter
-const MAX = 1
-message Up
-network fifo
-role Node1 {
-  var n: 0..MAX = 0
-  action bump when n < MAX { n += 1 }
-  action idle when false { send Up to self }
-  on Up { skip }
-}
-faults { crash Node1 at most 1 when n == 1 }
-invariant small { Node1.1.n < 2 }
-reachable bumps by action bump
-reachable stuck { not enabled(bump) }
-model ignored { const MAX = 7 }
-"""
-TWICE = """import "counter.dsm" as a { const MAX = 0 }
-import "counter.dsm" as b { const MAX = a.MAX + 2 }
-var n: a.Node1
-"""
-
-
-def test_each_import_has_its_own_constants_faults_and_properties(tmp_path):
-    (job,) = load_files(tmp_path, TWICE, counter=COUNTER)
-    assert check_verdicts(job) == {
-        "a.small": "holds",
-        "a.bumps": "violated",
-        "a.stuck": "holds",
-        "b.small": "violated",
-        "b.bumps": "holds",
-        "b.stuck": "holds",
-    }
-    configuration = read_configuration(job)
-    assert configuration.network == "unordered; fifo for a.Up, b.Up"
-    assert configuration.faults[1] == "crash b.Node1 at most 1 when n == 1"
-    (smaller,) = load_files(tmp_path, TWICE, Overrides(("b.MAX=1",)))
-    assert check_verdicts(smaller)["b.small"] == "holds"
-
-
 def test_traces_name_the_source_and_can_be_saved(tmp_path):
-    text = (
-        f'import "composed.dsm" as net\n{COMPOSED.replace(RELAY, "").replace("Relay", "net.Relay")}'
-    )
+    text = f'import "composed.dsm"\n{COMPOSED.replace(RELAY, "")}'
     text += "invariant awake { forall p in Peer: p.relay.phase == relay.busy or not p.packet }"
     (job,) = load_files(tmp_path, text, composed=RELAY)
     trace = check(job).result("awake").trace
@@ -243,27 +198,7 @@ def test_traces_name_the_source_and_can_be_saved(tmp_path):
     assert check_verdicts(*load(tmp_path / "saved.dsm"))["awake_regression"] == "holds"
 
 
-def compile_both(text):
-    """Return the system of a spec, and of one that imports it by a name and declares the same names."""
-    inner, outer = ROOT / "inner.dsm", ROOT / "outer.dsm"
-    rivals = "".join(f"const {word} = 0\n" for word in "pqxvnim")
-    texts = {inner: text, outer: f'import "inner.dsm" as other\n{rivals}'}
-    return [compile_job(load_draft(path, texts)[1][0]) for path in texts]
-
-
-@pytest.mark.not_in_ci(but=["2", "5"])
-@pytest.mark.parametrize("seed", range(300 if is_many_profile() else 8))
-def test_a_named_import_changes_only_names(seed):
-    spec = generate(seed)
-    plain, imported = compile_both(spec.text)
-    assert len(plain.properties) == len(imported.properties)
-    if not SHAPES[spec.shape].is_unbounded:
-        one, other = by_reference(plain), by_reference(imported)
-        assert (one.states, one.transitions) == (other.states, other.transitions)
-        assert sorted(one.decided.values()) == sorted(other.decided.values())
-
-
-PING = "component Ping<R> { const N = 1; callback got(n: 0..N); on start { got(N) } }\n"
+PING = "component Ping<Host> { const N = 1; callback got(n: 0..N); on start { got(N) } }\n"
 CALLER = "fun one() = 1\ncomponent C { var n: 0..1 = max(0, one()) }\n"
 USE = "use p: Ping<R>; on p.got(n) {}"
 
@@ -275,7 +210,8 @@ USE = "use p: Ping<R>; on p.got(n) {}"
         ("component A { use b: B }\ncomponent B { use a: A }\nrole R { use x: A }", "D211", "A"),
         (f"role R {{ {USE}; action a {{ p.stop_it() }} }}", "D212", "p.stop_it"),
         ("role R { use p: Ping<R> { const M = 2 }; on p.got(n) {} }", "D212", "M"),
-        (f"role R {{ {USE}; action a(p in R) {{}} }}", "D213", "p"),
+        (f"role R {{ {USE}; action a(p in R) {{}} }}", "D203", "p"),
+        (f"role R {{ {USE}; action a when p == 1 {{}} }}", "D213", "p"),
         ("role R { use p: Ping<R> }", "D214", "p"),
         (f"role R {{ {USE} ; on p.got(m) {{}} }}", "D214", "p.got(m)"),
         ("role R { use p: Ping<R>; on p.got(1) {} }", "D214", "p.got(1)"),
@@ -283,7 +219,7 @@ USE = "use p: Ping<R>; on p.got(n) {}"
         (f"role R {{ {USE} }}\nrole S {{ on p.got(m) {{}} }}", "D214", "p.got(m)"),
         (f"role R {{ {USE}; var n: bool }}", "D203", "n"),
         (f"role R {{ {USE}; use p: Ping<R> }}", "D202", "p"),
-        (f"role R {{ {USE}; var p: bool }}", "D202", "p"),
+        (f"role R {{ {USE}; var p: bool }}", "D203", "p"),
         (f"role R {{ {USE} }}\nconst p = 1", "D202", "p"),
         (f"role R {{ {USE} }}\nrole S {{ use p: Ping<S>; on p.got(n) {{}} }}", "D215", "p"),
         ("role R { use p: Ping; on p.got(n) {} }", "D216", "Ping"),
@@ -297,15 +233,9 @@ USE = "use p: Ping<R>; on p.got(n) {}"
             "x",
         ),
         (f"role R {{ {USE}; on start {{}}; on start {{ skip }} }}", "D202", "on start { skip }"),
-        (f"{CALLER}role R {{ use c: C; fun one() = 0 }}", "D218", "one"),
-        (
-            "component C { var s: seq<bool, 1> = [true].reverse() }\n"
-            "role R { use c: C; fun reverse() = 0 }",
-            "D218",
-            "reverse",
-        ),
-        ('import "none.dsm" as m', "D701", '"none.dsm"'),
-        ('import "main.dsm" as m', "D703", '"main.dsm"'),
+        (f"{CALLER}role R {{ use c: C; fun one() = 0 }}", "D203", "one"),
+        ('import "none.dsm"', "D701", '"none.dsm"'),
+        ('import "main.dsm"', "D703", '"main.dsm"'),
     ],
 )
 def test_misuse(tmp_path, text, code, place):
@@ -377,7 +307,7 @@ def test_a_refinement_sets_the_constant_of_an_abstract_instance(tmp_path, limit,
 
 
 def test_the_lowered_text_can_be_read_again(tmp_path):
-    system = compile_job(*load_files(tmp_path, 'import "peers.dsm" as all', peers=COMPOSED))
+    system = compile_job(*load_files(tmp_path, 'import "peers.dsm"', peers=COMPOSED))
     assert count(system_of(print_system(system))) == count(system)
 
 

@@ -85,7 +85,6 @@ def test_a_role_gets_its_block_through_an_alias(spec):
 
 
 MISPLACED = {
-    "an imported role": 'import "worker.dsm" as w\nuse i: Inner<w.Worker>\nrole R {}',
     "an alias with parameters": "type Same<X> = X\nrole R { use i: Inner<Same<R>> }",
 }
 
@@ -93,22 +92,9 @@ MISPLACED = {
 @pytest.mark.parametrize("name", MISPLACED)
 def test_a_role_that_cannot_get_its_block_is_an_error(spec, name):
     path = spec(INNER + MISPLACED[name])
-    path.with_name("worker.dsm").write_text("role Worker {}\n", encoding="utf-8")
     with pytest.raises(Mistakes) as raised:
         check(*load(path))
     assert [error.code for error in raised.value.diagnostics] == ["D217"]
-
-
-def test_an_imported_role_may_miss_a_block_without_steps(spec):
-    spec("role Worker {}", "worker.dsm")
-    text = """import "worker.dsm" as w
-    component C<T> { var x: bool; action go { x := true }; role T { var y: bool; proc p() { y := true } } }
-    use c: C<w.Worker>
-    role R {}
-    invariant claim { not R.c.x }"""
-    (job,) = load(spec(text))
-    assert check(job).result("claim").word == "violated"
-    assert "the code of `c` for `w.Worker` has no effect" in list_warnings(job)
 
 
 @pytest.mark.parametrize(

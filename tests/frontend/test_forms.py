@@ -143,7 +143,7 @@ role Db[2] {{ on Get {{ reply Val(self.index) }} }}
 role C {{
   var leader: option<Db>
   on Val from leader? when leader != none {{ assert false }}
-  proc get(p: Db): 0..1 {{ send Get to p; receive {{ Val(v) from p {{ return v }} }} }}
+  proc get(p: Db): 0..1 {{ send Get to p; receive {{ Val(v) from == p {{ return v }} }} }}
   process w[2] {{ try {{ call: let v = get(Db[w]); assert v == w }} catch {{ skip }} }}
 }}"""
     assert set(words(checked(text, "fail call")).values()) == {"holds"}

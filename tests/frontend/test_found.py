@@ -62,7 +62,7 @@ role Writer {
     busy := true
     broadcast Store(n) to Replica
   }
-  on quorum of Stored(n) from Replica when busy { busy := false; done := n }
+  on quorum of Stored(self.n) from Replica when busy { busy := false; done := n }
 }
 invariant quorum_has_it {
   count(r for r in Replica if r.has >= Writer.1.done) >= 2

@@ -96,11 +96,6 @@ def test_a_synchronous_handler_cannot_be_interrupted(spec):
         check_text(spec, text + "faults { outage A, B together }")
 
 
-def test_a_named_import_keeps_the_modifier(spec, tmp_path):
-    (tmp_path / "inner.dsm").write_text(COPY + JOINT + "const together = 1")
-    assert words(check_text(spec, 'import "inner.dsm" as inner')) == {"inner.kept": "violated"}
-
-
 def test_the_code_of_both_roles_crashes(spec, tmp_path):
     class Lamp:
         def __init__(self, node):

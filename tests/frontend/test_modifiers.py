@@ -110,8 +110,6 @@ def list_for_models():
     yield LIBRARY + "no deadlock\n@", "", ["final { n == 0 }"]
     yield LIBRARY + "scenario s @ { a }", "", ["impossible"]
     yield LIBRARY + "@\ninvariant i { n < 3 }", "", ["## Why."]
-    yield 'import "library.dsm" @', "", ["as one"]
-    yield 'import "library.dsm" as one @', "", ["{ const N = 2 }"]
     for use in ("role R { use c: C @ }", "use c: C @\nrole R {}"):
         yield f"component C {{ const N = 1\nvar n: 0..3 = N }}\n{use}", "", ["{ const N = 2 }"]
     yield "component C { @ var n: bool }\nrole R[2] { use c: C }", "", ["shared"]
@@ -182,7 +180,6 @@ def list_diagnosed():
     yield LIBRARY + "@", "", "process { n := 2 }", "D817"
     for given in (
         LIBRARY + "model m { # }",
-        'import "library.dsm" as one { # }',
         "component C { const N = 1 }\nrole R { use c: C { # } }",
         LIBRARY + 'refines r of "library.dsm" { # }',
     ):
@@ -223,11 +220,6 @@ def list_diagnosed():
         yield FAULTY + "faults { crash R at most 1 @ }", "", misplaced, "D405"
     yield FAULTY + "faults { drift @ }", "", "when R.1.v", "D405"
     yield FAULTY + "faults { outage R@ }", "", ".1", "D405"
-    store = "role R { var value: 0..2\nvar sum: 0..4\non Put(@) { sum += @ } }"
-    client = (
-        "message Put(value: 0..2)\nrole C { action put(value in 0..2) { send Put(value) to R } }"
-    )
-    yield f"{client}\n{store}", "amount", "value", "D809"
 
 
 @pytest.fixture

@@ -36,8 +36,8 @@ pytestmark = pytest.mark.verdicts
         ("option<Colour>", "some(Colour.2)", "a == some(Colour.2)"),
         ("Signed", "(-1, 7)", "false"),
         ("Signed", "(-1, _)", "a.0 == -1"),
-        ("Both", "(some(n), ok(n))", "a.0 != none and a.1 == ok(a.0?)"),
-        ("Span", "Span(high: some(n), low: n)", "a.high == some(a.low)"),
+        ("Both", "(some(n), ok(== n))", "a.0 != none and a.1 == ok(a.0?)"),
+        ("Span", "Span(high: some(n), low: == n)", "a.high == some(a.low)"),
     ],
 )
 def test_an_arm_means_its_comparisons(checked, of, pattern, meaning):
@@ -114,7 +114,7 @@ def test_let_and_a_callback_take_tuples_apart(checked):
         ("(Answer, bool)", "(yes, _); (_, true); (nope, false)", ""),
         ("(Answer, bool)", "(yes, _); (nope, _); (_, true)", "D314 an earlier arm"),
         ("(Answer, bool)", "(_, true); (_, false); else", "D314 an earlier arm"),
-        ("(Answer, Answer)", "(b, b); (yes, nope); (nope, yes)", "D313 `(yes, yes)`"),
+        ("(Answer, Answer)", "(b, == b); (yes, nope); (nope, yes)", "D313 `(yes, yes)`"),
         ("option<0..1>", "some(0); some(1); none", "D313 `some`"),
         ("option<0..1>", "some(0); some(0); else", "D314 an earlier arm"),
         ("option<Result>", "some(ok(K)); some(ok(1)); else", ""),
@@ -190,20 +190,20 @@ reachable two {{ R.1.got == 2 }}
 
 @pytest.mark.not_in_ci(
     but=[
-        "on M(some(ok(v)), (v, _)) { got := v }-counted",
-        "on M(some(ok(v)), (v, _)) { got := v }-fair",
+        "on M(some(ok(v)), (== v, _)) { got := v }-counted",
+        "on M(some(ok(v)), (== v, _)) { got := v }-fair",
     ]
 )
 @pytest.mark.parametrize("options", ["", "fifo", "synchronous", "fair", "counted"])
 @pytest.mark.parametrize(
     "code",
     [
-        "on M(some(ok(v)), (v, _)) { got := v }",
+        "on M(some(ok(v)), (== v, _)) { got := v }",
         "on M(some(ok(v)), _) when v > 1 { got := v }",
         "on M(tag: (n, _), result: some(ok(wanted))) { got := n }",
-        "on 1 of M(some(ok(v)), (v, true)) { got := v }",
-        "process { receive { M(some(ok(v)), (v, _)) { skip; got := v } } }",
-        "process { receive 1 of M(some(ok(v)), (v, _)) { got := v } }",
+        "on 1 of M(some(ok(v)), (== v, true)) { got := v }",
+        "process { receive { M(some(ok(v)), (== v, _)) { skip; got := v } } }",
+        "process { receive 1 of M(some(ok(v)), (== v, _)) { got := v } }",
     ],
 )
 def test_a_message_pattern_nests(checked, code, options):
@@ -215,7 +215,7 @@ def test_a_message_pattern_nests(checked, code, options):
 
 def test_mutate_ignores_the_guard_but_not_the_pattern(checked):
     text = SENDER.replace("OPTIONS", "") + "faults { mutate M at most 1 }\n"
-    text += "role R { var got: 0..2 = 0; on M(some(ok(v)), (v, _)) when false { got := v } }"
+    text += "role R { var got: 0..2 = 0; on M(some(ok(v)), (== v, _)) when false { got := v } }"
     assert words(checked(text)) == VERDICTS
 
 
@@ -227,7 +227,7 @@ def test_a_quorum_agrees_in_a_nested_name_and_drops_stale_votes():
       var round: 0..1 = 0
       var chosen: option<(0..1, 0..1)> = none
       action advance when round == 0 { round := 1 }
-      on 2 of Vote(some((round, v, _))) { chosen := some((round, v)) }
+      on 2 of Vote(some((self.round, v, _))) { chosen := some((round, v)) }
     }
     reachable late { R.1.chosen == some((1, 1)) }
     """)
@@ -317,16 +317,16 @@ def test_patterns_name_the_cases_of_an_import(tmp_path):
     """
     (tmp_path / "library.dsm").write_text(library)
     text = """
-    import "library.dsm" as lib
+    import "library.dsm"
     enum Own { ok, yes }
-    message M(r: option<lib.Result>)
-    role R { on M(some(lib.ok(v))) { assert v > 0 }; on M(some(lib.Result.failed(_))) { skip } }
-    fun f(a: option<lib.Result>): 0..2 = match a {
-      some(lib.ok(lib.K)) => 1
-      some(lib.Result.ok(n)) => n
-      some(lib.failed(lib.yes)) => 0
-      some(lib.failed(lib.Answer.nope)) => 0
-      some(lib.busy) => 0
+    message M(r: option<Result>)
+    role R { on M(some(ok(v))) { assert v > 0 }; on M(some(Result.failed(_))) { skip } }
+    fun f(a: option<Result>): 0..2 = match a {
+      some(ok(K)) => 1
+      some(Result.ok(n)) => n
+      some(failed(yes)) => 0
+      some(failed(Answer.nope)) => 0
+      some(busy) => 0
       none => 0
     }
     """
@@ -368,7 +368,7 @@ def test_the_symbolic_engine_follows_nested_patterns(checked):
     }
     role Shop {
       var got: Money = 0
-      on Paid(some((v, v))) { got := v }
+      on Paid(some((v, == v))) { got := v }
       on Paid(amount) { match amount { some((123456789, _)) => { got := 1 } else => { skip } } }
     }
     invariant only { Shop.got in {0, 1, 777777} }
@@ -410,10 +410,10 @@ EDITED = """enum Result { ok(v: 0..2), busy }
 message M(r: option<Result>, n: (0..2, 0..2))
 role R {
   var round: 0..2 = 0
-  on M(some(ok(got)), (round, got)) {
+  on M(some(ok(got)), (self.round, == got)) {
     let (_, (inner, _)) = (0, (got, 1))
     match (some(ok(inner)), busy, got) {
-      (some(ok(v: deep)), busy, deep) => { round := deep }
+      (some(ok(v: deep)), busy, == deep) => { round := deep }
       else => { skip }
     }
   }
@@ -424,12 +424,12 @@ role R {
 @pytest.mark.parametrize(
     ("use", "declaration"),
     [
-        ("round, got", "round: 0..2"),
+        ("round, == got", "round: 0..2"),
         ("got)) {", "got)), "),
         ("got, 1", "got)), "),
         ("inner)), busy", "inner, _"),
         ("v: deep", "v: 0..2"),
-        ("busy, deep", "busy }"),
+        ("busy, == deep", "busy }"),
         ("deep) =>", "deep)), busy"),
         ("deep }", "deep)), busy"),
     ],
@@ -463,12 +463,13 @@ def test_the_formatter_lays_out_nested_patterns():
 )
 @pytest.mark.parametrize("use", ["n := v", "v := 1"])
 def test_a_name_of_an_ended_block_says_so(tmp_path, code, where, use):
+    later = "w" if code.startswith("here:") else "v"  # after a labelled `let`, its name stays taken
     text = f"""
     message M(a: option<0..1>)
     role R {{
       var n: 0..1 = 0
       action other {{ let v = 1 }}
-      process {{ {code}; {use}; atomic {{ let v = 0 }} }}
+      process {{ {code}; {use}; atomic {{ let {later} = 0 }} }}
     }}
     """
     (error,) = list_problems(tmp_path, text)

@@ -162,7 +162,7 @@ def test_patterns(checked: Checked) -> None:
         role Client { start { for o in 0..2 { send Ack(o, 1) to Server.1 } } }
         role Server {
           var op: 0..2 = 0
-          on Ack(op, _) when op < 2 { op += 1 }
+          on Ack(self.op, _) when op < 2 { op += 1 }
         }
         invariant in_turn { true }
         reachable one { Server.1.op == 1 }
@@ -355,7 +355,7 @@ role Client { action offer(s in Server) { send Offer(1) to s } }
 role Server[2] {
   var wanted: 0..1 = self.index
   var got: bool = false
-  on Offer(wanted) { got := true }
+  on Offer(self.wanted) { got := true }
 }
 reachable first { Server.1.got }
 reachable second { Server.2.got }

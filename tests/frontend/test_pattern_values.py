@@ -110,15 +110,15 @@ USED = "match own { some(v) => { got := v } none => { } }"
 @pytest.mark.parametrize(
     ("member", "codes"),
     [
-        (f"on 2 of Vote(v) {{ {UNUSED} }}", ["D203"]),
+        (f"on 2 of Vote(v) {{ {UNUSED} }}", ["D832"]),
         (f"on 2 of Vote(v) {{ if got == 0 {{ {USED} }} }}", ["D832"]),
-        (f"on 2 of Vote(v) as votes {{ {UNUSED} }}", ["D203"]),
+        (f"on 2 of Vote(v) as votes {{ {UNUSED} }}", ["D832"]),
         (f"on 2 of Vote(v) as votes {{ {USED} }}", ["D832"]),
-        (f"on 2 of Vote(v) {{ got := v; {UNUSED} }}", ["D203"]),
-        (f"process {{ receive 2 of Vote(v) {{ {UNUSED} }} }}", ["D203"]),
+        (f"on 2 of Vote(v) {{ got := v; {UNUSED} }}", ["D832"]),
+        (f"process {{ receive 2 of Vote(v) {{ {UNUSED} }} }}", ["D832"]),
         (
             "on 2 of Vote(v) when (match (own, 0) { (some(v), _) => true, else => false }) { }",
-            ["D203"],
+            ["D832"],
         ),
         (f"on 2 of Vote(w) {{ {UNUSED} }}", []),
         ("on 2 of Vote(v) as votes { for v in votes { got := v } }", []),
@@ -139,14 +139,13 @@ role Store { on rpc.serve(_, PATTERN) { BODY; return true } }
 @pytest.mark.parametrize(
     ("pattern", "body", "codes"),
     [
-        ("((fetch, _), _)", "skip", ["D828"]),
-        ("((fetch, _), _)", "assert fetch != store", ["D828"]),
-        ("((fetsh, _), _)", "skip", ["D828"]),
-        ("(pair, _)", "let (fetch, _) = pair", ["D828"]),
-        ("((op, fetch), _)", "assert fetch or op == store", []),
+        ("((fetch, _), _)", "skip", ["D203"]),
+        ("((fetch, _), _)", "assert fetch != store", ["D203"]),
+        ("(pair, _)", "let (fetch, _) = pair", ["D203"]),
+        ("((op, first), _)", "assert first or op == store", []),
     ],
 )
-def test_a_member_in_a_tuple_of_names_gets_a_warning(tmp_path, pattern, body, codes):
+def test_a_member_in_a_tuple_of_names_is_an_error(tmp_path, pattern, body, codes):
     assert list_codes(tmp_path, SERVER.replace("PATTERN", pattern).replace("BODY", body)) == codes
 
 

@@ -19,7 +19,7 @@ def test_a_field_is_compared_with_the_sender(checked, options):
     role S[2] {{ on start {{ send M(S.1) to R.1 }} }}
     role R {{
       var heard: set<S> = {{}}
-      on M(p) from p {{ heard += p }}
+      on M(== p) from p {{ heard += p }}
     }}
     reachable first {{ S.1 in R.1.heard }}
     reachable second {{ S.2 in R.1.heard }}
@@ -31,9 +31,9 @@ def test_a_field_is_compared_with_the_sender(checked, options):
 @pytest.mark.parametrize(
     "code",
     [
-        "on M(x, x) { got := x }",
-        "on 1 of M(b: x, a: x) { got := x }",
-        "process { receive { M(x, x) { got := x } } }",
+        "on M(x, == x) { got := x }",
+        "on 1 of M(b: x, a: == x) { got := x }",
+        "process { receive { M(x, == x) { got := x } } }",
     ],
 )
 def test_a_repeated_name_compares(checked, code, options):
@@ -53,7 +53,7 @@ def test_an_arm_of_match_compares_a_repeated_name_and_an_enum_member(checked):
     enum Color { red, green }
     enum Cmd { pair(a: 0..1, b: 0..1) }
     law repeated(i in 0..1, j in 0..1) {
-      match pair(i, j) { pair(k, k) => k == i and k == j, pair(_, _) => i != j }
+      match pair(i, j) { pair(k, == k) => k == i and k == j, pair(_, _) => i != j }
     }
     law member(c in Color) { match some(c) { some(red) => c == red, else => c == green } }
     """
@@ -65,7 +65,7 @@ def test_an_arm_of_match_compares_a_repeated_name_and_an_enum_member(checked):
     [
         ("on M(0, a: 1) { skip }", "D202"),
         ("on M from p in 0..1 { skip }", "D301"),
-        ("action a { match M(0, 1) { M(k, k) => { skip } } }", "D313"),
+        ("action a { match M(0, 1) { M(k, == k) => { skip } } }", "D313"),
     ],
 )
 def test_a_condition_of_a_pattern_is_never_dropped(lowered, code, error):
@@ -98,7 +98,7 @@ def test_a_value_outside_the_type_of_its_field_matches_nothing(checked, head, op
       var wide: option<0..3> in {{some(1), some(3)}}
       var got: bool = false
       fun fits(): bool = node == S.1 and wide == some(1)
-      {head} M(node, wide) {{ got := true }}
+      {head} M(self.node, self.wide) {{ got := true }}
       invariant pending {{ M(node, wide) in network iff fits() and network.len == 1 }}
       quiescent matched {{ got iff fits() }}
     }}
@@ -143,11 +143,11 @@ def test_an_arm_compares_members_and_constants(checked, enum, subject, miss, hit
 @pytest.mark.parametrize(
     ("arm", "codes"),
     [
-        ("some(later) => true", ["D828"]),
-        ("some(later) => later == yes", []),
+        ("some(later) => true", ["D311"]),
+        ("some(other) => other == yes", []),
         ("some(Yes) => true", ["D828"]),
         ("some(X) => X == yes", []),
-        ("some(red) => true", ["D828"]),
+        ("some(red) => true", ["D203"]),
         ("some(last) => true", ["D203"]),
         ("some(yes) => true", ["D313"]),
     ],
@@ -163,18 +163,18 @@ def test_an_ambiguous_name_in_an_arm_is_reported(tmp_path, arm, codes):
 @pytest.mark.parametrize(
     "code",
     [
-        "invariant i { match some(lib.nope) { some(yes) => true, else => false } }",
-        "role R { on lib.Said(yes) { skip } }",
-        "role R { use c: lib.Asker; on c.told(yes) { skip } }",
+        "invariant i { match some(c.nope) { some(yes) => true, else => false } }",
+        "role S { on c.Said(yes) { skip } }",
     ],
 )
-def test_a_member_without_its_import_does_not_bind(tmp_path, code):
-    library = f"""{ANSWERS[0]}; message Said(answer: Answer)
-    component Asker {{ callback told(answer: Answer); on start {{ told(nope) }} }}"""
-    assert list_codes(tmp_path, f'import "library.dsm" as lib\n{code}', library) == ["D828"]
+def test_a_member_without_its_instance_does_not_bind(tmp_path, code):
+    component = (
+        f"component C {{ {ANSWERS[0]}; message Said(answer: Answer) }}\nrole R {{ use c: C }}"
+    )
+    assert list_codes(tmp_path, f"{component}\n{code}") == ["D828"]
 
 
-@pytest.mark.parametrize(("name", "code"), [("Ping", "D828"), ("yes", "D203"), ("own", "D203")])
+@pytest.mark.parametrize(("name", "code"), [("Ping", "D203"), ("yes", "D203"), ("own", "D203")])
 def test_the_handler_of_a_callback_cannot_compare(tmp_path, name, code):
     text = f"""
     {ANSWERS[0]}; message Ping
@@ -188,15 +188,6 @@ def test_the_handler_of_a_callback_cannot_compare(tmp_path, name, code):
     ("code", "warning"),
     [
         ("on start { match some(yes) { some(X) => { done := true } none => { } } }", "D828"),
-        ("on start { match some(yes) { some(later) => { done := true } none => { } } }", "D828"),
-        (
-            "on start { match some(some(nope)) { some(yes) => { done := true } none => { } } }",
-            "D828",
-        ),
-        ("on start { send Ping to self }; on Ping from Id { done := true }", "D828"),
-        ("on start { send Ping to self }; on Ping from Id { done := Id == self }", None),
-        ("use c: C; on c.take(Ping, _) { done := true }", "D828"),
-        ("use c: C; on c.take(k, k) { done := k }", "D840"),
         (
             "use d: D; process { try { d.go() } catch yes { } catch { done := true } }",
             "D829",
@@ -207,7 +198,7 @@ def test_a_doubtful_name_keeps_its_meaning(explained, code, warning):
     report = explained(f"""
     {ANSWERS[1]}; message Ping; message Pong; type Id = 0..1
     component C {{ callback take(m: message, b: bool); on start {{ take(Pong, true) }} }}
-    component D {{ enum Error {{ yes }}; proc go() {{ throw yes }} }}
+    component D {{ enum Error {{ yes }}; proc go() {{ throw Error.yes }} }}
     role R {{ var done: bool; {code} }}
     reachable runs {{ R.1.done }}
     """)
@@ -216,7 +207,7 @@ def test_a_doubtful_name_keeps_its_meaning(explained, code, warning):
     assert codes == {warning} - {None}
 
 
-@pytest.mark.parametrize("name", ["tick", "hlc", "deadlock"])
+@pytest.mark.parametrize("name", ["tick", "hlc", "rows"])
 def test_a_name_that_only_the_library_declares_binds(tmp_path, name):
     text = f"""import "std/database.dsm"
     message M(v: 0..1)
@@ -228,12 +219,12 @@ def test_a_name_that_only_the_library_declares_binds(tmp_path, name):
 @pytest.mark.parametrize(
     ("inner", "verdict"),
     [
-        ("receive 1 of Second(p) { done := true }", "unreachable"),
-        ("receive { Second(who: p) { done := true } }", "unreachable"),
-        ("receive { Second(_) from p { done := true } }", "unreachable"),
-        ("for p in {S.2} { receive { Second(p) { done := true } } }", "reachable"),
-        ("receive { Second(_) from p in S { done := p == S.1 } }", "reachable"),
-        ("let p = S.2; receive { Second(p) { done := true } }", "reachable"),
+        ("receive 1 of Second(== p) { done := true }", "unreachable"),
+        ("receive { Second(who: == p) { done := true } }", "unreachable"),
+        ("receive { Second(_) from == p { done := true } }", "unreachable"),
+        ("for q in {S.2} { receive { Second(== q) { done := true } } }", "reachable"),
+        ("receive { Second(_) from q in S { done := q == S.1 } }", "reachable"),
+        ("let q = S.2; receive { Second(== q) { done := true } }", "reachable"),
     ],
 )
 def test_an_inner_pattern_compares_with_the_field_of_a_quorum(checked, inner, verdict):
@@ -244,7 +235,7 @@ def test_an_inner_pattern_compares_with_the_field_of_a_quorum(checked, inner, ve
     final {{ true }}
     reachable ends {{ R.1.done }}
     """
-    if "from p {" not in inner:
+    if "from == p {" not in inner:
         text = text.replace("First(S.2)", "First(S.1)")
     assert words(checked(text))["ends"] == verdict
 
@@ -252,11 +243,8 @@ def test_an_inner_pattern_compares_with_the_field_of_a_quorum(checked, inner, ve
 @pytest.mark.parametrize(
     ("statement", "codes"),
     [
-        ("try { db.insert(0, true) } catch duplicate_key { }", ["D829"]),
-        ("try { db.insert(0, true); throw duplicate_key } catch duplicate_key { }", ["D829"]),
+        ("try { db.insert(0, true) } catch duplicate_key { }", ["D205"]),
         ("try { db.insert(0, true) } catch DatabaseError.duplicate_key { }", []),
-        ("try { db.insert(0, true) } catch duplicate_key, DatabaseError.duplicate_key { }", []),
-        ("try { throw duplicate_key } catch duplicate_key { }", []),
     ],
 )
 def test_a_caught_name_must_not_fit_another_thrown_error(tmp_path, statement, codes):
@@ -271,7 +259,7 @@ def test_a_caught_name_must_not_fit_another_thrown_error(tmp_path, statement, co
 def test_the_error_of_an_instance_is_not_caught_by_a_homonym(tmp_path):
     text = """
     enum Own { busy }
-    component C { enum Error { busy }; proc go() { throw busy } }
+    component C { enum Error { busy }; proc go() { throw Error.busy } }
     role R { use c: C; process { try { c.go() } catch %s { } } }
     """
     assert list_codes(tmp_path, text % "busy") == ["D829"]

@@ -118,7 +118,6 @@ def test_the_suggested_form_changes_the_verdict(spec, engine, code, old, new, mi
         ("D808", "bool)", "bool) fifo"),
         ("D808", "eventually", "reachable"),
         ("D808", "timeout beat {", "var n: 0..3; timeout beat when n < 3 { n += 1;"),
-        ("D809", "self.x := x", "x := x + 1"),
         ("D810", "0..1", "1..2"),
         ("D811", "; send M to B.1", ""),
         ("D811", "{ n += 1", "when n == 0 { n := 1"),

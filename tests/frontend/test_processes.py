@@ -554,7 +554,7 @@ role C {{
 }}
 """
 LATE = "process { while t != none { receive { Ack(t?) { t := none } } } }"
-THREADS = "process w[2] { let k = 1 - w; skip; receive { Ack(k) { got[w] := true } } }"
+THREADS = "process w[2] { let k = 1 - w; skip; receive { Ack(== k) { got[w] := true } } }"
 
 
 @pytest.mark.parametrize("network", ["unordered", "fifo"])

@@ -123,5 +123,5 @@ def test_groups_are_rejected(spec):
 
 def test_an_imported_role_may_be_called_servers(spec):
     spec("role servers[2] {}\nfaults { crash servers at most 1; partition servers }", "inner.dsm")
-    system = compile_job(*load(spec('import "inner.dsm" as inner')))
+    system = compile_job(*load(spec('import "inner.dsm"')))
     assert {action.origin.fault for action in system.actions} == {"crash", "partition"}

@@ -133,7 +133,6 @@ LOGGING = write_spec("result := 1; emit expired(self)", rest="invariant kept { z
     ("imports", "name", "line"),
     [
         ('import "store.dsm"', "kept", " zk.expire(1)"),
-        ('import "store.dsm" as a\nimport "store.dsm" as b', "b.kept", " b.Client.1.zk.expire(1)"),
     ],
 )
 def test_an_exported_scenario_names_the_step(spec, imports, name, line):

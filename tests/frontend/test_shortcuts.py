@@ -80,7 +80,7 @@ def test_an_impossible_step_of_the_user_is_checked(spec, text):
 @pytest.mark.parametrize("order", [1, -1])
 def test_a_role_cannot_capture_a_name_in_code_that_it_shares(checked, order):
     roles = ["role A { use c: Counter }\n", "role B { var STEP: 0..2 = 2\n use c: Counter }\n"]
-    with pytest.raises(Mistakes, match="D218"):
+    with pytest.raises(Mistakes, match="D203"):
         checked(COUNTER + "".join(roles[::order]))
 
 

@@ -57,13 +57,6 @@ def test_huge_counts_are_rejected(name, load):
     expect_refusal(load(COUNTER + COUNTS[name].replace("@", "1000000555")))
 
 
-def test_doubling_imports_are_rejected(load):
-    job = load(COUNTER, "f0")
-    for i in range(30):
-        job = load(f'import "f{i}.dsm" as a\nimport "f{i}.dsm" as b', f"f{i + 1}")
-    expect_refusal(job)
-
-
 def test_a_long_spec_has_a_larger_budget(load, monkeypatch):
     job = load(COUNTER + "".join(f"action a{i} when n == 1 {{ n := 0 }}\n" for i in range(150)))
     expect_refusal(job)
@@ -109,7 +102,7 @@ def test_other_constants_give_another_abstract_spec(load):
     assert [report.result(name).word for name in ("r2", "r1")] == ["holds", "violated"]
 
 
-@pytest.mark.parametrize("line", ['import "@"', 'import "@" as a', 'refines r of "@" {}'])
+@pytest.mark.parametrize("line", ['import "@"', 'refines r of "@" {}'])
 @pytest.mark.parametrize("name", ["loop.dsm", "loop.dsm/inner.dsm", "long" * 99, "/dev/zero"])
 def test_an_unreadable_file_is_a_coded_error(line, name, load, tmp_path, monkeypatch):
     monkeypatch.setattr("dsmc.base.source.MAX_BYTES", 1000)

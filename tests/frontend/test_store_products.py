@@ -68,9 +68,9 @@ def test_only_what_s3_lacks_is_reported(spec, code, places):
     assert sorted(list_warned(spec(SPEC % code))) == sorted(places)
 
 
-def test_a_store_in_a_named_import_is_checked(spec, tmp_path):
+def test_a_store_in_an_import_is_checked(spec, tmp_path):
     (tmp_path / "inner.dsm").write_text(SPEC % "won := s3.delete(0)")
-    assert list_warned(spec('import "inner.dsm" as inner')) == ["s3.delete(0)"]
+    assert list_warned(spec('import "inner.dsm"')) == ["s3.delete(0)"]
 
 
 def test_the_handlers_of_a_watch_are_reported(spec):

@@ -184,7 +184,7 @@ reachable kept { not writes.up and writes.x[0] }
 """
     assert format_source("store.dsm", text) == text
     (tmp_path / "store.dsm").write_text(text)
-    assert words(checked('import "store.dsm" as store')) == {"store.kept": "reachable"}
+    assert words(checked('import "store.dsm"')) == {"kept": "reachable"}
 
 
 @pytest.mark.parametrize("modifier", ["with torn writes", "between steps", "at most 1"])

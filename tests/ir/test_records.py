@@ -81,10 +81,10 @@ def test_variables_and_steps_record_where_they_come_from(lowered) -> None:
 def test_an_imported_enum_called_point_is_no_program_counter(spec, checked) -> None:
     move = "action move when at_point == origin { at_point := corner }"
     spec(f"enum point {{ origin, corner }}\nvar at_point: point = origin\n{move}\n", "geometry.dsm")
-    report = checked('spec enum_named_point\nimport "geometry.dsm" as geo\nno deadlock\n')
+    report = checked('spec enum_named_point\nimport "geometry.dsm"\nno deadlock\n')
     (trace,) = (result.trace for result in report.results if result.trace)
     assert trace.name == "no_deadlock"
-    assert [step.title for step in trace.steps[1:]] == ["geo.move"]
+    assert [step.title for step in trace.steps[1:]] == ["move"]
 
 
 def test_a_reduction_that_loses_a_purpose_is_rejected(lowered, monkeypatch) -> None:

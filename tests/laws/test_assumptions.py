@@ -37,7 +37,7 @@ def test_every_standard_component_is_swept():
 def test_the_printed_constants_give_the_same_system(name):
     for text in {USES[name].replace("BODY", body) for body in ("skip", "await true")}:
         apply_law(reproduce_constants, text)
-    apply_law(reproduce_constants, 'import "inner.dsm" as inner', {"inner.dsm": text})
+    apply_law(reproduce_constants, 'import "inner.dsm"', {"inner.dsm": text})
 
 
 def test_a_late_thread_has_the_runs_of_a_punctual_one():

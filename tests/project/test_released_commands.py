@@ -110,7 +110,15 @@ UPGRADES = {
     "release_cf67bfbe": [
         "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm"
     ],
-    "release_246d402c": ["sed -i.old 's/trip.step(reserve)/trip.begin; &/' histories.dsm"],
+    "release_246d402c": [
+        "sed -i.old 's/trip.step(reserve)/trip.begin; &/' histories.dsm",
+        "sed -i.old 's/on Grant(term)/on Grant(self.term)/' election.dsm",
+        # Two copies of a file become two instances of a component.
+        "sed -i.old 's/^spec counter/component Counter {/; s/^[vai][acn][rtv]/shared &/; s/shared inv/inv/'"
+        " lib/counter.dsm; echo } >> lib/counter.dsm",
+        """sed -i.old -E 's/^(import.*) as (east|west)/\\1; use \\2: Counter/' imports.dsm""",
+        "echo 'role Host {}' >> imports.dsm",
+    ],
     "release_33818787": [
         "sed -i.old 's/outage Primary, Backup at most 1/& separately/' power.dsm",
         "sed -i.old -E 's/s.self..step.(1|flight)/s.begin; &/' accepted.dsm loose.dsm trips.dsm",

@@ -48,7 +48,7 @@ class Spec:
         #: The bodies of the functions in all scopes, by their unqualified names.
         self.function_bodies = {}
         self.detector = "unreliable"
-        self.model_network = None
+        self.network = self.model_network = None
         #: The expression and scope that override each constant, by its full name.
         self.settings = {}
         #: The types that a `refines` block substitutes, by name.
@@ -57,12 +57,7 @@ class Spec:
         self.symbol_types = 0
         self.prelude = Scope(self, prefix="", names=scopes.make_built_in_names(self))
         declare(read(PRELUDE / "clocks.dsm").items, self.prelude)
-        self.scope = self.make_file_scope("")
-
-    def make_file_scope(self, prefix):
-        scope = Scope(self, self.prelude, prefix)
-        scope.file, scope.importer = scope, None
-        return scope
+        self.scope = Scope(self, self.prelude)
 
     def load(self, path, text=None, model=None, constants=None):
         items = ()
@@ -82,9 +77,9 @@ class Spec:
         if (path.resolve(), scope) not in self.included:
             self.included.add((path.resolve(), scope))
             self.files.append(read(path, text))
-            if path.is_relative_to(PRELUDE):  # the user's declarations take precedence
-                scope.parent = Scope(self, scope.parent, scope.prefix)
-                scope.parent.file, scope = scope, scope.parent
+            if path.is_relative_to(PRELUDE):  # the library does not see its user's names
+                scope.parent = Scope(self, scope.parent)
+                scope = scope.parent
             declare(self.files[-1].items, scope)
 
     def apply_model(self, items):
@@ -98,15 +93,9 @@ class Spec:
             else:
                 declare([item], self.scope)
 
-    def find_network(self, scope):
-        """Return the `network` declaration that applies to the messages of a scope, or None."""
-        file = scope.file
-        while not (file.network or self.has_behaviour(file)) and file.importer:
-            file = file.importer
-        return self.model_network or file.network
-
-    def has_behaviour(self, file):
-        return any(owner.scope.file is file for owner in (*self.roles, *self.actions))
+    def find_network(self):
+        """Return the `network` declaration that applies, or None."""
+        return self.model_network or self.network
 
     def connect(self):
         """Create the instances of components, and give each role its members."""
@@ -153,12 +142,6 @@ def ignore(node, scope):
 
 @DECLARATIONS(ast.ImportFile)
 def declare_import(node, scope):
-    if node.name:
-        inner = scope.spec.make_file_scope(f"{scope.prefix}{node.name.text}.")
-        inner.importer = scope
-        scope.names[node.name.text] = Namespace(inner)
-        give_constants(node.constants, scope, inner)
-        scope = inner
     scope.spec.include(find_file(node.path), scope)
 
 
@@ -254,7 +237,7 @@ def declare_routine(node, scope):
 
 @DECLARATIONS(ast.Network)
 def declare_network(node, scope):
-    scope.network = scope.locate(node)
+    scope.spec.network = scope.locate(node)
 
 
 @DECLARATIONS(ast.Detector)
@@ -314,7 +297,7 @@ def instantiate(use, outer):
     component = outer.find(use.component.text)
     arguments = [outer.make_argument(argument) for argument in use.arguments]
     scope = component.scope.bind_parameters(component.node.type_parameters, arguments)
-    scope.prefix, scope.file = f"{outer.prefix}{use.name.text}.", outer.file
+    scope.prefix = f"{outer.prefix}{use.name.text}."
     scope.instance = outer.names[use.name.text] = Namespace(scope, component.node)
     scope.instance.place = use.name.span
     outer.spec.instances.append(scope.instance)

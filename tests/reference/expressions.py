@@ -65,9 +65,9 @@ class Context(NamedTuple):
     def resolve(self, node):
         """Return the declaration that an expression names, or None."""
         name = scopes.spell(node)
-        if name is None or name.partition(".")[0] in self.locals:
+        if name and name.partition(".")[0] in self.locals:
             return None
-        return self.scope.find(name, self.role)
+        return self.scope.resolve(node, self.role)
 
 
 class Deferred(NamedTuple):
@@ -122,6 +122,11 @@ def bind_each(each, context):
 
 
 # ---------------------------------------------------------------- names
+
+
+@EXPRESSIONS(ast.Compared)
+def evaluate_compared(node, context):
+    return evaluate(node.value, context)
 
 
 @EXPRESSIONS(ast.Name)

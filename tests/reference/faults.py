@@ -442,7 +442,6 @@ def list_misconfigurations(clause, spec, state):
 def list_mutants(run, name):
     """Yield the runs in which the action or handler of this name ignores its guard."""
     for clause in list_clauses(run.spec, "mutate"):
-        # In a named import, the fault also strikes the importer's actions of that name.
         is_named = name in clause.names or name in (word.text for word in clause.targets)
         if is_named and (state := clause.strike(run.state, run.node)):
             mutant = run.fork(state=state, kind=FAULT, satisfies=frozenset())

@@ -8,6 +8,7 @@ from pathlib import PurePath
 from dsmc.frontend.syntax import ast
 from dsmc.ir.ops import RangeError
 from tests.reference import (
+    datatypes,
     expressions,
     faults,
     histories,
@@ -189,10 +190,8 @@ def find_form(arm, scope):
 def is_new_name(name, context):
     if name == "_":  # also where a parameter is called so
         return True
-    if name in context.locals or not (name[0].islower() or name[0] == "_"):
-        return False
-    found = context.scope.find(name, context.role)
-    return found is None or isinstance(found, scopes.Functions | scopes.Procedure)
+    is_case = isinstance(context.scope.find(name, context.role), datatypes.Form)
+    return not (name[0].isupper() or is_case)
 
 
 def find_sender_name(arm, context):

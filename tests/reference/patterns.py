@@ -99,8 +99,9 @@ def fits_arm(pattern, value, bound, context):
                 return are_equal(expressions.read(found, context, name), value)
             if is_plain_member(name, value, context):
                 return has_form(value, name, context)
-            return are_equal(bound.setdefault(name, value), value)
-    return are_equal(expressions.evaluate(pattern, context), value)
+            bound[name] = value
+            return True
+    return are_equal(expressions.evaluate(pattern, context.bind(bound)), value)
 
 
 def is_plain_member(name, value, context):
@@ -138,6 +139,7 @@ def has_open_name(node, is_open, context):
 
 def is_equal(node, value, context):
     """Does a value equal one in a pattern? No value equals a constructor whose field is out of range."""
+    node = node.value if isinstance(node, ast.Compared) else node
     try:
         return are_equal(expressions.evaluate(node, context), value)
     except RangeError:

@@ -358,8 +358,10 @@ def is_step(run, code, results):
     if uses_result and (calls[-1][1].is_atomic or scopes.has_hide_line(calls[-1][1].scope)):
         return transactions.reads_beside(node, calls, code.scope, run.node.group)
     match node:
-        case ast.Let(_, value) | ast.MatchStatement(value):
+        case ast.Let(_, value):
             return not is_fixed(run, code, results, value)
+        case ast.MatchStatement(value, arms):
+            return not is_fixed(run, code, results, value, *list_compared(arms))
         case ast.IfStatement(condition):
             return bool(calls) or not is_constant(run, code, condition)
         case ast.WhileStatement(condition):
@@ -377,8 +379,20 @@ def is_step(run, code, results):
     return not (isinstance(node, _FREE | _JUMPS) or is_timeout(node))
 
 
+def list_compared(arms):
+    """Yield what the arms compare with, except the names of their own patterns."""
+    for arm in arms:
+        parts = list(walk(arm.pattern))
+        own = {part.name for part in parts if isinstance(part, ast.NamePattern)}
+        for part in parts:
+            if isinstance(part, ast.Compared) and not scopes.list_names(part) & own:
+                yield part.value
+
+
 def find_root(target):
     while not isinstance(target, ast.Name):
+        if isinstance(target, ast.Member) and isinstance(target.of, ast.OwnNode):
+            return target.name.text
         target = next(list_children(target))
     return target.ident.text
 

@@ -24,7 +24,7 @@ def decide(graph):
     for code in spec.properties:
         name = name_property(code)
         if len(owners[name]) > 1 and code.scope.role:
-            name = f"{code.scope.role.name}.{name.removeprefix(code.scope.role.scope.prefix)}"
+            name = f"{code.scope.role.name}.{name}"
         found = PROPERTIES[type(code.node)](graph, code)
         if isinstance(code.node, ast.Guarantee | ast.NoAnomaly):
             implicit |= found
@@ -198,7 +198,7 @@ def list_action_names(action):
     role = action.scope.role
     if role is None:
         return {action.name}
-    return {action.name, f"{role.name}.{action.name.removeprefix(role.scope.prefix)}"}
+    return {action.name, f"{role.name}.{action.name}"}
 
 
 @PROPERTIES(ast.Law)

@@ -18,11 +18,8 @@ class Scope:
         self.spec, self.parent = spec, parent
         self.prefix = parent.prefix if prefix is None else prefix
         self.names = {} if names is None else names
-        #: The file (with its unnamed imports) whose `network` applies here.
-        self.file = parent.file if parent else self
         self.role = parent.role if parent else None
         self.instance = parent.instance if parent else None
-        self.network = None
         self.codes = {}
 
     def list_chain(self):
@@ -41,6 +38,9 @@ class Scope:
 
     def resolve(self, node, role=None):
         """Return the declaration that an expression or type names, or None if it is no name."""
+        if role and isinstance(node, ast.Member) and isinstance(node.of, ast.OwnNode):
+            member = (self if self.instance else role.scope).find(node.name.text, role)
+            return member if isinstance(member, Procedure) else None
         name = spell(node)
         return self.find(name, role) if name else None
 
@@ -92,8 +92,6 @@ def spell(node):
 def find_member(entity, name, role):
     if isinstance(entity, Namespace):
         scope = entity.scopes.get(role, entity.scope)
-        if entity.component is None:
-            return scope.find(name)
         return scope.names.get(name, entity.scope.names.get(name))
     if isinstance(entity, Alias) and not entity.node.parameters:
         entity = entity.type
@@ -155,10 +153,10 @@ def list_free_names(node):
 
 @dataclass(eq=False)
 class Namespace:
-    """A named import or a component instance. `scopes` has an instance's members for each role."""
+    """A component instance. `scopes` has an instance's members for each role."""
 
     scope: Scope
-    component: Any = None
+    component: Any
     scopes: dict = field(default_factory=dict)
     #: The instances that `with` joins, itself included. The first has the joint members.
     group: list = field(default_factory=list)
@@ -271,7 +269,7 @@ class Message(datatypes.Form):
 
     @cached_property
     def network(self):
-        declared = self.scope.spec.find_network(self.scope)
+        declared = self.scope.spec.find_network()
         own = self.options & {"unordered", "fifo", "synchronous"}
         return min(own) if own else declared.node.kind.text if declared else "unordered"
 
@@ -280,7 +278,7 @@ class Message(datatypes.Form):
         """The number of ticks after which a message is due, or None."""
         if own := self.node.delay and self.scope.compute(self.node.delay.limit):
             return own
-        declared = self.scope.spec.find_network(self.scope)
+        declared = self.scope.spec.find_network()
         if declared and declared.node.delay and self.network != "synchronous":
             return declared.scope.compute(declared.node.delay.limit)
         return None
@@ -294,8 +292,6 @@ class Variable:
         self.is_clock = isinstance(node, ast.Clock)
         self.storage = "stable" if self.is_clock else node.storage
         self.name = scope.prefix + node.name.text
-        if role:
-            self.name = self.name.removeprefix(role.scope.prefix)
         self.slots, self.durable_slots = {}, {}
         self.may_tear = False
 

@@ -70,7 +70,7 @@ def list_steps(spec, state, runs):
 
 
 def name_deadline(deadline):
-    return f"deadline_{deadline.name.removeprefix(deadline.scope.file.prefix)}"
+    return f"deadline_{deadline.name}"
 
 
 def check_deadline(run, action, context):

@@ -1,4 +1,4 @@
-"""Looks for a name of a user that captures one in the code of an import or a component.
+"""Looks for a name of a user that captures one in the code of a component.
 
 The user declares all the words of that code, for example as constants. The spec must then lower like a twin
 whose constants have new names. If it does not, halving the words finds those that are to blame.
@@ -14,7 +14,7 @@ from dsmc.frontend.syntax.parser import keywords
 
 #: Ends each name in the twin.
 _NEW = "_twin"
-#: What may differ between twins: a name's number, the qualifier of a function's copy, and what traces show.
+#: What may differ between twins: a name's number, the qualifier of a clock's type, and what traces show.
 _DISTINCTION = re.compile(rf"{_NEW}|~_?\d+|(?<=')[\w.]*import\.|shown_at=\([^)]*\)")
 #: The keyword that a user can declare, although it stands where a name could.
 _CONTEXTUAL = {"network"}

@@ -29,7 +29,7 @@ class Quorum:
 
 QUORUM_FORMS = {
     "any": "(_)",
-    "round": "(b)",
+    "round": "(self.b)",
     "members": "(_) from p in {q for q in A if b == 1 or q.index == a}",
     "values": "(w) as got",  # the body sees the greatest as `v`
 }

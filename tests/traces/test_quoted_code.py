@@ -47,31 +47,31 @@ def list_lines(trace):
     ("condition", "sentence"),
     [
         (
-            "east.Server.1.n == 0 or Server.1.ready",
-            "east.Server.1.n is 2, not 0, and Server.ready is false",
+            "Server.1.n == 0 or Own.1.ready",
+            "Server.1.n is 2, not 0, and Own.ready is false",
         ),
         (
-            "east.is_calm() or east.Solo.1.is_on",
-            "east.Server.1.n is 2, more than N, and east.Solo.is_on is false",
+            "is_calm() or Solo.1.is_on",
+            "Server.1.n is 2, more than N, and Solo.is_on is false",
         ),
         (
-            "east.is_calm() or Server.1.pair.1",
-            "east.Server.1.n is 2, more than N, and Server.pair.1 is false",
+            "is_calm() or Own.1.pair.1",
+            "Server.1.n is 2, more than N, and Own.pair.1 is false",
         ),
     ],
 )
 def test_a_node_is_named_like_its_lane(explain, condition, sentence):
     trace = explain(f"""
-import "servers.dsm" as east
-role Server {{ var ready: bool = false; var pair: (bool, bool) = (false, false) }}
+import "servers.dsm"
+role Own {{ var ready: bool = false; var pair: (bool, bool) = (false, false) }}
 invariant p {{ {condition} }}
 """)
     assert trace.witness.sentence == sentence
 
 
 def test_the_constant_of_an_imported_file_is_listed(explain):
-    trace = explain('import "servers.dsm" as east\ninvariant p { east.is_calm() }')
-    assert build_story(trace).notes[-1] == "constants: east.N = 1"
+    trace = explain('import "servers.dsm"\ninvariant p { is_calm() }')
+    assert build_story(trace).notes[-1] == "constants: N = 1"
 
 
 @pytest.mark.parametrize(

@@ -76,7 +76,7 @@ def test_the_path_through_a_step_is_the_one_that_sends_its_messages(explain):
 def test_the_senders_of_a_handler_are_no_condition(explain):
     text = explain("""message Ping
     role A[2] { on start { send Ping to B } }
-    role B { var last: A = A.2; var got: bool; on Ping from last { got := true } }
+    role B { var last: A = A.2; var got: bool; on Ping from self.last { got := true } }
     invariant p { not B.got }""")
     assert "`last` is" not in text
 
@@ -198,17 +198,17 @@ def test_an_overruled_operand_has_its_own_values(explain):
 @pytest.mark.parametrize(
     ("other", "name"),
     [
-        ("const LIMIT = 3", "east.LIMIT"),
-        ('import "bank.dsm" as west { const LIMIT = 3 }', "east.LIMIT"),
-        ('import "bank.dsm" as west { const LIMIT = 0 }', "LIMIT"),
+        ("role Other { use west: Bank { const LIMIT = 3 } }", "east.LIMIT"),
+        ("role Other { use west: Bank { const LIMIT = 0 } }", "LIMIT"),
     ],
 )
-def test_a_constant_is_the_one_that_the_code_reads(explain, tmp_path, other, name):
-    (tmp_path / "bank.dsm").write_text("""const LIMIT = 1
-    role Bank { var paid: 0..2; action pay when paid < 2 { if paid > 0 and LIMIT > 0 { return }; paid += 1 } }
-    invariant once { Bank.paid <= 1 }""")
-    text = explain(f'import "bank.dsm" as east {{ const LIMIT = 0 }}\n{other}')
-    assert f"(paid = 1), because {name} is 0" in text
+def test_a_constant_is_the_one_that_the_code_reads(explain, other, name):
+    text = explain(f"""component Bank {{ const LIMIT = 1
+    var paid: 0..2; action pay when paid < 2 {{ if paid > 0 and LIMIT > 0 {{ return }}; paid += 1 }} }}
+    role Branch {{ use east: Bank {{ const LIMIT = 0 }} }}
+    {other}
+    invariant once {{ Branch.east.paid <= 1 }}""")
+    assert f"paid = 1), because {name} is 0" in text
 
 
 def test_a_decision_in_a_function_belongs_to_the_statement_that_calls_it(explain):

@@ -95,9 +95,10 @@ def test_strict_itf_has_types_and_only_strings_in_the_metadata_of_states(run):
 
 
 def test_itf_types_and_values_name_fields_and_tags_by_the_same_identifiers(run):
-    Path("link.dsm").write_text("message Hello\nrole C { on Hello { } }", encoding="utf-8")
+    Path("link.dsm").write_text("component Link { message Hello; on Hello { } }", encoding="utf-8")
     text = """spec s
-import "link.dsm" as link
+import "link.dsm"
+role C { use link: Link }
 message Ping(due_: bool) delay at most 1
 message link_Hello
 var last: option<message> = none

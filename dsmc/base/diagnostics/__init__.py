@@ -21,6 +21,13 @@ class Note(Frozen):
     text: str
 
 
+class Fix(Frozen):
+    """An edit that mends a problem: the new text for each of some places. Editors offer it by its title."""
+
+    title: str
+    edits: tuple[tuple[Span, str], ...]
+
+
 class Diagnostic(Frozen):
     """One problem: `code` is a row of `codes.CODES`, `message` says what is wrong at `span`.
 
@@ -35,6 +42,7 @@ class Diagnostic(Frozen):
     notes: tuple[Note, ...] = ()
     #: Whether this is only a warning whatever its code, as for a doubt that no search has confirmed yet.
     is_advisory: bool = False
+    fixes: tuple[Fix, ...] = ()
 
     @property
     def severity(self) -> Severity:

@@ -24,15 +24,13 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
-    get_imported_network,
-    resolve_network,
 )
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount, list_callees
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.unpartitioned import describe_kept_links, list_unpartitioned
 from dsmc.ir.faults import PAUSE, SERVERS
 from dsmc.ir.names import written
-from dsmc.ir.protocol import NetworkKind, Program
+from dsmc.ir.protocol import Program
 from dsmc.ir.show import show
 
 #: A constant with a longer value is given by its definition.
@@ -345,25 +343,16 @@ def _describe_network(
     for message in messages:
         if _is_unset(message.delay, constants):
             message = replace(message, delay=None)
-        if options := _describe_options(job, message, common):
+        if options := _describe_options(message):
             by_options.setdefault(options, []).append(message.name.text)
     for options, names in by_options.items():
         yield f"{options} for {', '.join(names)}"
 
 
-def _describe_options(job: Job, message: ast.Message, common: ast.Network) -> str:
-    """Return the options of a message, with those that it has from the network of an imported file."""
+def _describe_options(message: ast.Message) -> str:
     words = [option.text for option in message.options]
-    delay = message.delay
-    imported = get_imported_network(message, job.instance.network)
-    if imported and imported != common:
-        kind, delay = resolve_network(message, imported)
-        if kind not in words:
-            words.append(kind)
-        if common.delay and not delay and kind != NetworkKind.SYNCHRONOUS.value:
-            words.append("without delay bound")
-    if delay:
-        words.append(quote_qualified(delay))
+    if message.delay:
+        words.append(quote_qualified(message.delay))
     return " ".join(words)
 
 

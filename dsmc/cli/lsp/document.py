@@ -1,4 +1,4 @@
-"""An open file: its syntax tree, the files it uses, and name resolution."""
+"""An open file: its syntax tree, the files it uses, and what the resolver knows of its names."""
 
 from __future__ import annotations
 
@@ -10,18 +10,18 @@ from pathlib import Path
 
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
-from dsmc.checker.expectations import PropertyNode
-from dsmc.cli.lsp.imports import Imports
-from dsmc.cli.lsp.symbols import Symbol, contains, list_labels, list_locals
+from dsmc.cli.lsp.symbols import Symbol, contains, describe_local, list_declared, list_labels
 from dsmc.cli.lsp.users import Index
 from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.resolver import resolve
+from dsmc.frontend.typecheck.resolver.namespaces import Declaration
 from dsmc.frontend.typecheck.traffic import inside
 
-_PATTERNS = ast.Pattern | ast.Sender | ast.ConstructorPattern | ast.OrPattern
+#: The declarations whose names stand only in places of their own.
+_APART = ast.SpecName | ast.Model | ast.EventDeclaration | ast.Labelled
 
 
 class Document:
@@ -33,6 +33,7 @@ class Document:
         self.index = index
         self.parsed, self.jobs, self.problems = load_draft(path, texts)
         self.source = self.parsed.source
+        self._specs: dict[tuple[str, ...], _ResolvedSpec] = {}
 
     @cached_property
     def users(self) -> list[Path]:
@@ -47,12 +48,14 @@ class Document:
         parts = {name for job in jobs for name in list_file_names(job) - {str(job.path)}}
         return [job for job in jobs if job.name or str(job.path) not in parts]
 
-    @cached_property
-    def compares(self) -> dict[Span, bool]:
-        """Whether each name in a pattern compares, as far as the type checker reaches it."""
-        if not self.jobs:
-            return {}
-        return dict(check_spec(self.jobs[0].files, self.jobs[0].instance).compares)
+    def resolve_with(self, jobs: Iterable[Job]) -> _ResolvedSpec:
+        """Return the names of this file together with the files of some jobs."""
+        files = {self.source.name: self.parsed}
+        for job in jobs:
+            files |= {parsed.source.name: parsed for parsed in job.files}
+        if tuple(files) not in self._specs:
+            self._specs[tuple(files)] = _ResolvedSpec(tuple(files.values()))
+        return self._specs[tuple(files)]
 
     def open(self, path: Path) -> Document:
         """Return another file of the same snapshot."""
@@ -96,6 +99,37 @@ def list_file_names(job: Job) -> set[str]:
     return {parsed.source.name for parsed in job.files}
 
 
+class _ResolvedSpec:
+    """The resolver's tables for some files, and the symbol for each of its declarations."""
+
+    def __init__(self, files: tuple[Parsed, ...]) -> None:
+        self.files = files
+        self.resolution = resolve(files)
+        self.declared = list_declared(files)
+        self.labels = [label for file in files for label in list_labels(file)]
+        self.meanings = dict(self.resolution.occurrences)
+        self._symbols = {symbol.place: symbol for symbol in (*self.declared, *self.labels)}
+
+    def describe(self, declarations: Iterable[Declaration]) -> list[Symbol]:
+        """Return the symbols of some declarations. A repeated `use` of an instance has none."""
+        symbols = []
+        for declaration in declarations:
+            if declaration.place in self._symbols:
+                symbols.append(self._symbols[declaration.place])
+            elif isinstance(declaration.node, ast.Ident) and declaration.place.source.name:
+                symbols.append(describe_local(declaration))
+        return symbols
+
+    def list_members(self, node: Node) -> list[Symbol]:
+        """Return what the name of a `use` qualifies; nothing for any other node."""
+        reference = isinstance(node, ast.Use) and self.resolution.references.get(id(node.component))
+        members = reference and reference.declarations and reference.declarations[0].members
+        if not members:
+            return []
+        inside = members.list_own(Node)
+        return self.describe(member for member in inside if not isinstance(member.node, ast.Ident))
+
+
 class Names:
     """The names that code at one place can refer to."""
 
@@ -107,32 +141,15 @@ class Names:
 
         # Inside a model, only the files of that model count.
         models = [job for job in document.jobs for item in items if contains(item.span, job.span)]
-        files = {document.source.name: document.parsed}
-        for job in models or (*document.contexts, *document.jobs):
-            files |= {parsed.source.name: parsed for parsed in job.files}
-        specs = {job.files[-1].source.name for job in document.jobs}
-        self._imports = Imports(files, {document.source.name, *specs})
-
-        self.declared = self._imports.declared
+        self._spec = document.resolve_with(models or (*document.contexts, *document.jobs))
+        self.declared = self._spec.declared
         #: Inside `refines`, the declarations of the abstract spec.
-        self.abstract = [s for item in items for s in _list_abstract(item, files.values())]
-        self._labels = [label for file in files.values() for label in list_labels(file)]
-        self._locals: list[Symbol] = []
-        for local in (local for item in items for local in list_locals(item, item.span)):
-            if not self._is_compared(local):
-                self._locals.append(local)
-
-    def _is_compared(self, name: Symbol) -> bool:
-        """In code that is not checked, such as an unused component, a known value is taken to compare."""
-        if not isinstance(name.node, _PATTERNS):
-            return False
-        is_known = any(map(_is_value, self._look_up(name.place)))
-        return self._document.compares.get(name.place, is_known)
+        self.abstract = [s for item in items for s in _list_abstract(item, self._spec.files)]
 
     def resolve(self) -> list[Symbol]:
         """Return the declarations of the word here: several if only its type could decide."""
         at = self._at
-        if own := [s for s in (*self.declared, *self._locals, *self._labels) if s.place == at]:
+        if own := [s for s in (*self.declared, *self._spec.labels) if s.place == at]:
             return own
         if self.is_abstract:
             qualifier = re.search(r"(\w+)\.$", self._document.read_line_before(at.start))
@@ -156,7 +173,9 @@ class Names:
                     return [s for s in _named(self.declared, at) if type(s.node) is ast.Param]
 
         if not self.is_qualified:
-            return self._look_up(at) or _named((*self._labels, *self.abstract), at)
+            # The resolver does not read models, nor text with a syntax error.
+            resolved = self._spec.describe(self._spec.meanings.get(at, ())) or self._look_up(at)
+            return resolved or _named((*self._spec.labels, *self.abstract), at)
         members = _named(self.list_members(), at)
         return members or [s for s in self._look_up(at) if isinstance(s.node, ast.Function)]
 
@@ -176,39 +195,42 @@ class Names:
         before = self._document.read_line_before(self._at.start)
         return before.endswith(".") and not before.endswith("..")
 
+    @property
+    def depends_on_type(self) -> bool:
+        """Whether the word here follows a value and a dot, where even `read` may be built in."""
+        return self.is_qualified and not self.list_qualified()
+
     def list_qualified(self) -> list[Symbol]:
-        """Return the members of the instance or import that the word here belongs to, if any."""
+        """Return the members of the instance that the word here belongs to, if any."""
         for node in self.enclosing:
-            if isinstance(node, ast.Use | ast.ImportFile):
+            if isinstance(node, ast.Use):
                 is_setting = any(const.name.span == self._at for const in node.constants)
                 if is_setting:
-                    return [
-                        s for s in self._imports.list_members(node) if type(s.node) is ast.Const
-                    ]
+                    return [s for s in self._spec.list_members(node) if type(s.node) is ast.Const]
 
-        # Follow the qualifiers before the word, as in `library.instance.`.
+        # Follow the qualifiers before the word, as in `outer.inner.`.
         path = re.search(r"(\w+\.)*$", self._document.read_line_before(self._at.start))
         qualifiers = path[0].split(".")[:-1] if path else []
         members: list[Symbol] = []
         for name in qualifiers:
             in_scope = members or self.list_visible(self._at)
-            offered = (self._imports.list_members(s.node) for s in in_scope if s.name == name)
+            offered = (self._spec.list_members(s.node) for s in in_scope if s.name == name)
             members = next(filter(None, offered), [])
         return members
 
     def list_inside(self, node: Node) -> list[Symbol]:
-        """Return the members of a declaration, an instance or a named import."""
+        """Return the members of a declaration or an instance."""
         own = [
             member for symbol in self.declared if symbol.node is node for member in symbol.members
         ]
-        return own or self._imports.list_members(node)
+        return own or self._spec.list_members(node)
 
     def list_visible(self, at: Span) -> list[Symbol]:
         """Return the names in scope, innermost first. After `emit` these are the events."""
         if re.search(r"(^|[{;:])\s*emit\s+$", self._document.read_line_before(at.start)):
             return [s for s in self.declared if isinstance(s.node, ast.EventDeclaration)]
-        visible = (s for s in (*self._imports.unqualified, *self._locals) if s.is_visible(at))
-        return sorted(visible, key=lambda s: (s.scope is None, s.scope and -s.scope.start))
+        visible = self._spec.resolution.find_namespace(at).list_all()
+        return self._spec.describe(found for found in visible if not isinstance(found.node, _APART))
 
     def list_members(self) -> list[Symbol]:
         """Return what can follow the dot: all members, unless the qualifier's type is written out."""
@@ -239,12 +261,8 @@ def _list_abstract(node: Node, files: Iterable[Parsed]) -> list[Symbol]:
         return []
     home = (parsed for parsed in files if parsed.source.name == node.span.source.name)
     abstract = (file for parsed in home for file in dict(parsed.refined).get(node.path.text, ()))
-    return Imports({parsed.source.name: parsed for parsed in abstract}, set()).declared
+    return list_declared(abstract)
 
 
 def _named(symbols: Iterable[Symbol], word: Span) -> list[Symbol]:
     return [symbol for symbol in symbols if symbol.name == word.text]
-
-
-def _is_value(symbol: Symbol) -> bool:
-    return not isinstance(symbol.node, ast.Action | ast.Timeout | ast.Process | PropertyNode)

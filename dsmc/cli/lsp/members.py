@@ -12,7 +12,7 @@ from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.histories import list_methods
 from dsmc.cli.lsp.symbols import Symbol, contains
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.interfaces import is_public
+from dsmc.frontend.typecheck.interfaces import is_public
 
 _READABLE = ast.Variable | ast.Clock | ast.Function | ast.Use
 _BUILT_IN = {

@@ -5,8 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from dsmc.base.diagnostics import Diagnostic, Mistakes, Note
-from dsmc.base.frozen import Frozen
+from dsmc.base.diagnostics import Diagnostic, Fix, Mistakes, Note
 from dsmc.base.source import NOWHERE, Span
 from dsmc.checker.expectations import with_unknown
 from dsmc.cli.lsp.document import Document, list_file_names
@@ -16,14 +15,6 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax import ast
 from dsmc.reports.library_places import locate_diagnostic
-
-
-class Fix(Frozen):
-    """Replaces `span` by `text`."""
-
-    title: str
-    span: Span
-    text: str
 
 
 def list_jobs(document: Document) -> list[Job]:
@@ -92,7 +83,17 @@ def _choose_place(document: Document, diagnostic: Diagnostic, model: Span) -> Sp
     return next(span for span in places if span is not NOWHERE)
 
 
-def find_fix(diagnostic: Diagnostic) -> Fix | None:
+def list_fixes(diagnostic: Diagnostic) -> tuple[Fix, ...]:
+    """Return the edits that come with a diagnostic, or else the one that its suggestion spells out."""
+    fix = None if diagnostic.fixes else _read_fix(diagnostic)
+    return (fix,) if fix else diagnostic.fixes
+
+
+def _replace(title: str, span: Span, text: str) -> Fix:
+    return Fix(title, ((span, text),))
+
+
+def _read_fix(diagnostic: Diagnostic) -> Fix | None:
     """Return the edit that a suggestion spells out. Advice that only shows an example has none."""
     span = diagnostic.span
     help = diagnostic.help
@@ -100,21 +101,21 @@ def find_fix(diagnostic: Diagnostic) -> Fix | None:
         return None  # `localise` moved it, so the suggestion is about another file
     if insertion := re.fullmatch("put `([^`]+)` before it", help):
         point = span._replace(end=span.start)
-        return Fix(f"Insert `{insertion[1]}`", point, _pad(point, insertion[1]))
+        return _replace(f"Insert `{insertion[1]}`", point, _pad(point, insertion[1]))
     if allowance := re.search("add `(allow D[0-9]+)` to this line$", help):
         start = span.source.text.rfind("\n", 0, span.start) + 1
         line = span.source.line(span.line)
         indent = line.removesuffix(line.lstrip())
         point = Span(span.source, start, start)
-        return Fix(f"Insert `{allowance[1]}`", point, f"{indent}{allowance[1]}\n")
+        return _replace(f"Insert `{allowance[1]}`", point, f"{indent}{allowance[1]}\n")
     if help == f"remove `{span.text}`":
-        return Fix(f"Remove `{span.text}`", span, "")
+        return _replace(f"Remove `{span.text}`", span, "")
     change = re.fullmatch(
         r"did you mean `([^`]+)`\?|write `([\w.]+|[^\w\s`]+|else if|not in)`", help
     )
     if change and (target := _find_target(diagnostic)):
         text = change[1] or change[2]
-        return Fix(f"Change to `{text}`", target, _pad(target, text))
+        return _replace(f"Change to `{text}`", target, _pad(target, text))
     return None
 
 

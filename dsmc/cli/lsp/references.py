@@ -1,7 +1,7 @@
 """The uses of a name in all related files, and the edits that rename it.
 
-Names are resolved on the syntax tree. Where that is ambiguous, as for `p.x` when two roles have an
-`x`, the type checker decides: a use belongs to a declaration if renaming that breaks it.
+The resolver gives the meaning of most names. Where that depends on a type, as for `p.x` when two roles have
+an `x`, the type checker decides: a use belongs to a declaration if renaming that breaks it.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def find_declaration(document: Document, word: Span) -> Span | None:
     """Return the place where the word is declared."""
     names = Names(document, word)
     places = [symbol.place for symbol in names.resolve()]
-    if len(places) == 1 and not names.is_qualified:
+    if len(places) == 1 and not names.depends_on_type:
         return places[0]
     return next((p for p in places if _key(word) in map(_key, find_uses(document, p))), None)
 
@@ -43,7 +43,7 @@ def find_uses(document: Document, declaration: Span) -> list[Span]:
         if places == [_key(declaration)]:
             uses.add(word)
         may_be_use = not places or _key(declaration) in places
-        if may_be_use and (word not in uses or names.is_qualified):  # `x.read` may be built in
+        if may_be_use and (word not in uses or names.depends_on_type):
             doubtful.add(word)
 
     # Rename the uses on trial. A new error at a doubtful word shows that it was judged wrongly.

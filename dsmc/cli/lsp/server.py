@@ -25,7 +25,7 @@ from dsmc.cli.lsp.capabilities import (
 )
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.positions import normalise, to_location, to_offset, to_path, to_range
-from dsmc.cli.lsp.problems import diagnose_in, find_fix, list_jobs, localise
+from dsmc.cli.lsp.problems import diagnose_in, list_fixes, list_jobs, localise
 from dsmc.cli.lsp.references import (
     RenameError,
     find_declaration,
@@ -177,7 +177,7 @@ def _change_on_disk(ls: Server, params: lsp.DidChangeWatchedFilesParams) -> None
 
 
 @server.feature(lsp.TEXT_DOCUMENT_CODE_ACTION, lsp.CodeActionOptions([lsp.CodeActionKind.QuickFix]))
-def _list_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction]:
+def _offer_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction]:
     uri = params.text_document.uri
     wanted = params.range
     kinds = params.context.only or [lsp.CodeActionKind.QuickFix]
@@ -190,10 +190,8 @@ def _list_fixes(ls: Server, params: lsp.CodeActionParams) -> list[lsp.CodeAction
         near = (
             shown.range.start.line <= wanted.end.line and wanted.start.line <= shown.range.end.line
         )
-        if near and (fix := find_fix(diagnostic)):
-            edit = lsp.WorkspaceEdit(
-                {uri: [lsp.TextEdit(to_range(ls.workspace, fix.span), fix.text)]}
-            )
+        for fix in list_fixes(diagnostic) if near else ():
+            edit = _convert_edits(ls, fix.edits)
             actions.append(
                 lsp.CodeAction(fix.title, lsp.CodeActionKind.QuickFix, [shown], edit=edit)
             )
@@ -272,9 +270,14 @@ def _rename(ls: Server, params: lsp.RenameParams) -> lsp.WorkspaceEdit:
     with _search_workspace(ls):
         document, offset = ls.locate(params.text_document.uri, params.position)
         uses = plan_rename(document, document.find_word(offset), params.new_name)
+    return _convert_edits(ls, ((use, params.new_name) for use in uses))
+
+
+def _convert_edits(ls: Server, edits: Iterable[tuple[Span, str]]) -> lsp.WorkspaceEdit:
     changes: dict[str, list[lsp.TextEdit]] = {}
-    for place in (to_location(ls.workspace, use) for use in uses):
-        changes.setdefault(place.uri, []).append(lsp.TextEdit(place.range, params.new_name))
+    for span, text in edits:
+        place = to_location(ls.workspace, span)
+        changes.setdefault(place.uri, []).append(lsp.TextEdit(place.range, text))
     return lsp.WorkspaceEdit(changes)
 
 

@@ -1,4 +1,4 @@
-"""The names that a file declares, and where each is visible.
+"""The declarations of a file, as the outline and the descriptions of names show them.
 
 This works on the syntax tree, so it covers files with type errors. Declarations are recognised by
 shape: a `name` field, with children in `members` or `fields`. A new kind needs no code here.
@@ -7,13 +7,13 @@ shape: a `name` field, with children in `members` or `fields`. A new kind needs 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.typecheck.resolver.namespaces import Declaration
 from dsmc.frontend.typecheck.traffic import children, inside
 
 
@@ -42,10 +42,6 @@ class Symbol(Frozen):
             return span.text.partition("{")[0].rstrip()
         indent = span.source.position(span.start)[1] - 1
         return re.sub(rf"\n {{0,{indent}}}", "\n", span.text)
-
-    def is_visible(self, at: Span) -> bool:
-        """Return whether the bare name is in scope at a place."""
-        return self.scope is None or contains(self.scope, at)
 
 
 def contains(outer: Span, inner: Span) -> bool:
@@ -86,40 +82,30 @@ def list_labels(parsed: Parsed) -> Iterator[Symbol]:
             yield Symbol(node.label, place, node, None)
 
 
-#: The nodes that list the names of the patterns inside them.
-_ARM_PATTERN = ast.ConstructorPattern | ast.OrPattern
-_DESTRUCTURING = ast.Let | _ARM_PATTERN | ast.NamedArgument
+def describe_local(local: Declaration) -> Symbol:
+    """Return the symbol of a parameter or a local, whose node is the part of its construct that binds it."""
+    construct = local.parent or local.node
+    parts = (getattr(construct, field, None) for field in ("pattern", "sender"))
+    binding = next((part for part in parts if part and contains(part.span, local.place)), construct)
+    return Symbol(local.name, local.place, binding, local.home.region)
 
 
-def list_locals(node: Node, around: Span) -> Iterator[Symbol]:
-    """Yield the names bound in a node that is part of the construct `around`, in source order."""
-    names, scope = _find_bindings(node, around)
-    yield from (Symbol(name.text, name.span, node, scope) for name in names if name.text != "_")
-    if not isinstance(node, ast.Comprehension | ast.Labelled):
-        around = node.span
-    for child in children(node):
-        is_listed = isinstance(child, _ARM_PATTERN) and isinstance(node, _DESTRUCTURING)
-        if not is_listed and child not in getattr(node, "fields", ()):
-            yield from list_locals(child, around)
+def list_declared(files: Iterable[Parsed]) -> list[Symbol]:
+    """Return the named declarations of some files, at any depth. The first `use` declares an instance."""
+    symbols = []
+    instances = set()
+    for symbol in (symbol for file in files for symbol in _flatten(list_declarations(file))):
+        if isinstance(symbol.node, ast.Use):
+            instance = (symbol.name, symbol.scope, symbol.place.source)
+            if instance in instances:
+                continue
+            instances.add(instance)
+        symbols.append(symbol)
+    return symbols
 
 
-def _find_bindings(node: Node, around: Span) -> tuple[tuple[ast.Ident, ...], Span]:
-    """Return the names that a node itself binds, and the span in which they are visible."""
-    match node:
-        case ast.Let():
-            return tuple(list_pattern_names(node)), around._replace(start=node.span.end + 1)
-        case ast.LocalValue(name=name) | ast.LocalVariable(name=name):
-            return (name,), around._replace(start=node.span.end + 1)
-        case ast.Pick(name=name):
-            return (name,), node.span.to(around)
-        case ast.Binder(names=names):
-            return names, around
-        case ast.Param() | ast.Answer() | ast.Sender():
-            return (node.name,) if node.name else (), around
-        case _ if isinstance(node, ast.Pattern | _ARM_PATTERN):
-            return tuple(list_pattern_names(node)), around
-        case ast.ForStatement(name=name):
-            return (name,), node.span
-    generic = (*getattr(node, "type_parameters", ()), *getattr(node, "parameters", ()))
-    candidates = (*generic, getattr(node, "bound", None))
-    return tuple(name for name in candidates if isinstance(name, ast.Ident)), node.span
+def _flatten(symbols: Iterable[Symbol]) -> Iterator[Symbol]:
+    for symbol in symbols:
+        if symbol.name:
+            yield symbol
+        yield from _flatten(symbol.members)

@@ -116,10 +116,9 @@ class Routines:
     def call_numbers(self) -> set[str]:
         """The variables in which the clients of `RemoteCall` number their calls."""
         return {
-            f"{role.name}.{prefix}{member}"
+            f"{role.name}.{instance.name}.{member}"
             for role in self._program.roles
             for instance in self._program.call_instances
-            for prefix in instance.member_prefixes
             for member in ("calls", "pending")
         }
 

@@ -2,8 +2,7 @@
 
 from __future__ import annotations
 
-import functools
-from pathlib import Path, PurePath
+from pathlib import Path
 
 from dsmc.base.source import Source
 from dsmc.frontend.prelude.components import COMPONENTS
@@ -19,20 +18,14 @@ def is_prelude(source: Source) -> bool:
     return source.name.startswith("prelude/")
 
 
+def is_clock_library(source: Source) -> bool:
+    """Is it the library of clocks, which a spec has without an import?"""
+    return source.name == "prelude/clocks.dsm"
+
+
 def is_written_by_user(source: Source) -> bool:
     """Is it a file of the spec, as opposed to the prelude or to generated code?"""
     return bool(source.name) and not is_prelude(source)
-
-
-def is_library(source: Source) -> bool:
-    """Is it part of the prelude, or an unchanged copy of a shipped spec?"""
-    return is_prelude(source) or source.text in _read_shipped(PurePath(source.name).name)
-
-
-def can_see(user: Source, declaring: Source) -> bool:
-    """May code use the values of another file? A shipped spec sees only others, changed or not."""
-    is_shipped = is_prelude(declaring) or bool(_read_shipped(PurePath(declaring.name).name))
-    return user is declaring or is_shipped or not is_library(user)
 
 
 def suggest_import(component: str) -> str:
@@ -50,9 +43,3 @@ def suggest_example(missing: Path) -> str:
             if name in examples:
                 return f"copy the example here first: `dsmc examples {name}`"
     return ""
-
-
-@functools.cache
-def _read_shipped(name: str) -> tuple[str, ...]:
-    paths = (SHIPPED / "specs").rglob("*.dsm")
-    return tuple(Source.read(path).text for path in paths if path.name == name)

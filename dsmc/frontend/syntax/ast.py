@@ -27,7 +27,7 @@ class Broken(Node):
 
 
 class Ident(Node):
-    """A name. That of a member of an import or a component contains dots."""
+    """A name. That of a member of a component contains dots."""
 
     text: str
 
@@ -303,13 +303,19 @@ class Alternatives(Node):
     items: tuple[Expr, ...]
 
 
+class Compared(Node):
+    """`== x` in a pattern. Expansion replaces it by its value."""
+
+    value: Expr
+
+
 class ElsePattern(Node):
     pass
 
 
 ConstructorPattern: TypeAlias = NothingPattern | SomethingPattern | NamePattern | TuplePattern
-MatchPattern: TypeAlias = "ConstructorPattern | OrPattern | ElsePattern"
-#: An expression in a pattern is a literal or a qualified name.
+MatchPattern: TypeAlias = "ConstructorPattern | OrPattern | ElsePattern | Expr"
+#: An expression in a pattern is a literal, a qualified name or a comparison.
 InnerPattern: TypeAlias = "ConstructorPattern | OrPattern | Ident | Expr"
 
 
@@ -340,7 +346,7 @@ Expr: TypeAlias = (
     " | SeqValue | MapValue | SetComprehension | SeqComprehension | MapComprehension | Fold"
     " | Quantified | Conditional | Binary | Negated | Negative | Temporal | Interval | Member"
     " | Numbered | Index | Call | Opened | RecordUpdate | MapUpdate | OldValue | MatchValue"
-    " | ValueWithLocals | GenericType | OpenSlice | Alternatives"
+    " | ValueWithLocals | GenericType | OpenSlice | Alternatives | Compared"
 )
 
 
@@ -479,7 +485,7 @@ class ThrowStatement(Node):
 
 
 class Pattern(Node):
-    """`Vote(yes)`: names not yet in scope are bound, everything else must be equal."""
+    """`Vote(yes)`: a bare lower-case name binds, and any other value must be equal."""
 
     message: str
     arguments: tuple[Expr | NamedArgument, ...]
@@ -621,11 +627,9 @@ class SpecName(Node):
 
 
 class ImportFile(Node):
-    """`import "x.dsm"`, or `import "x.dsm" as name { const N = 3 }`"""
+    """`import "x.dsm"`"""
 
     path: Quoted
-    name: Ident | None = None
-    constants: tuple[Const, ...] = ()
 
 
 class Const(Node):

@@ -169,7 +169,7 @@ _MAKERS: dict[str, Maker] = {
     "any_qualified": _qualified,
     # declarations
     "spec_name": ast.SpecName,
-    "import_file": lambda path, name, given: ast.ImportFile(path, name, given or ()),
+    "import_file": ast.ImportFile,
     "given": _many,
     "const": ast.Const,
     "assume": ast.Assume,
@@ -409,6 +409,7 @@ _MAKERS: dict[str, Maker] = {
     "or_pattern": _listing(ast.OrPattern),
     "alternatives": _listing(ast.Alternatives),
     "path_pattern": lambda path: path.ident if isinstance(path, ast.Name) else path,
+    "compared": lambda _, value: ast.Compared(value),
     "else_pattern": ast.ElsePattern,
     "arguments": _many,
     "named_argument": ast.NamedArgument,

@@ -47,6 +47,11 @@ _HABITS = (
         "faults have no probabilities, because every case is checked; give a budget: `at most 1`",
     ),
     (r"^\s*servers *([{(\[=]).*", "list the roles without brackets or `=`: `servers A, B`"),
+    (
+        r'\bimport *"[^"]*" *(as)\b',
+        'write a plain `import "file.dsm"`; for two copies of its code, make that a `component`'
+        " and `use` it twice",
+    ),
     # TLA+ and PlusCal
     (r"^\s*(-{4,}\s*MODULE\b.*)", "write `spec NAME`"),
     (r"^\s*(={4,}|-{4,})\s*$", "remove this line"),

@@ -16,6 +16,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.elsewhere import INSTEAD_OF_BAR
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.expansion.markers import CaseName
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -86,9 +87,9 @@ def _merge_name(scope: Scope, name: str, matches: Sequence[Match]) -> Binding:
     bindings = [match.bindings[name] for match in matches if name in match.bindings]
     first = bindings[0].name
     values = [binding.value for binding in bindings]
-    for binding in bindings:  # for the language server, the others refer to the first
-        scope.compares[binding.name.span] = binding.name.span != first.span
 
+    if isinstance(first, CaseName):
+        return Binding(first, POISON)  # it has been reported
     if len(bindings) < len(matches):
         help = _suggest_case(name, values[0].type) or "bind it in each alternative, or write `_`"
         message = f"`{first.span.text}` is bound in only some alternatives"
@@ -112,10 +113,7 @@ def _suggest_case(name: str, of: t.Type) -> str:
     """Return the hint for a name that binds, if it seems meant as a case of its type."""
     if isinstance(of, t.Enum):
         return did_you_mean(name, of.members)
-    fields = {kind.name: kind.fields for kind in of.kinds} if isinstance(of, t.Message) else {}
-    if name in fields:
-        return f"for the case of this name, write `{name}({', '.join('_' * len(fields[name]))})`"
-    return did_you_mean(name, fields)
+    return did_you_mean(name, [kind.name for kind in of.kinds] if isinstance(of, t.Message) else ())
 
 
 def report_misplaced(scope: Scope, e: ast.Alternatives) -> x.Expr:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from itertools import pairwise
+
 from dsmc.base.frozen import replace
-from dsmc.base.source import Source, Span
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, constants, expressions, members, names
 from dsmc.frontend.typecheck.conversion import POISON, convert
@@ -78,11 +80,9 @@ def check_detector(
     scope: Scope, written: list[ast.Detector], chosen: ast.Detector | None
 ) -> Detector:
     """Return the class of failure detector that the model has `chosen`, or else the spec."""
-    first_in_file: dict[Source, Span] = {}
-    for declaration in written:
-        span = declaration.span  # each named import of a file repeats its spans
-        if first_in_file.setdefault(span.source, span) != span:
-            scope.problems.add("D202", span, "the detector is declared twice")
+    for first, second in pairwise(written):
+        if first.span.source is second.span.source:
+            scope.problems.add("D202", second.span, "the detector is declared twice")
 
     known = {kind.value: kind for kind in Detector}
     detector = Detector.UNRELIABLE

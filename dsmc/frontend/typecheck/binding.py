@@ -28,7 +28,6 @@ def bind(
         for j, ident in enumerate(binder.names):
             of_domain = domain(scope, binder.domain, env, allows_wide=allows_wide)
             element = _element(of_domain.type)
-            names.check_unused(scope, ident, env)
             name = scope.fresh(ident.text)
             env = env.bind(ident.text, x.Local(name, element))
             wheres = [binder.where, last] if j == len(binder.names) - 1 else []
@@ -101,10 +100,7 @@ def _find_type(scope: Scope, written: ast.Expr, env: Env) -> Type | None:
         case ast.GenericType():
             return types.resolve(scope, written)
         case ast.Name(ident):
-            found = names.find_type(scope, ident, env)
-            if found is not None:
-                names.warn_of_hidden_variable(scope, ident, env)
-            return found
+            return names.find_type(scope, ident, env)
         case ast.TupleValue(items):
             parts = []
             for item in items:

@@ -6,7 +6,6 @@ from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assumptions,
@@ -24,7 +23,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
-from dsmc.frontend.typecheck.expansion.renaming import MemberName
+from dsmc.frontend.typecheck.expansion.markers import RestrictedName
 from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
@@ -81,13 +80,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     from dsmc.frontend.typecheck import enabled
 
     name = ident.text
-    if (Form.FUNCTION, name) in WRITTEN and names.is_in_prelude(ident):
-        return _call_built_in(scope, name, e, env)
     declared = scope.declared.get(name)
     node = declared.node if declared else None
-    is_function = node and functions.candidates(scope, name, env)
-    if node and is_function and is_library(node.span.source) and not is_library(e.span.source):
-        node = None  # the user's function wins
     match node:
         case ast.Message():
             return message(scope, name, e.arguments, env, e.span)
@@ -95,9 +89,9 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
             return _record(scope, name, node, e, env, hint)
     if isinstance(hint, t.Message) and hint.name and name in dict(t.cases(hint)):
         return variant(scope, hint, ident, e.arguments, env)
-    if functions.candidates(scope, name, env):
-        return functions.call(scope, name, e.arguments, env, e.span)
-    word = ir_names.written(name)  # a built-in has a suffix where the importer would capture it
+    if functions.candidates(scope, ident, env):
+        return functions.call(scope, ident, e.arguments, env, e.span)
+    word = ir_names.written(name)  # a built-in has a suffix if it has a namesake
     if (Form.FUNCTION, word) in WRITTEN:
         return _call_built_in(scope, word, e, env)
     if procedure := procedures.find(scope, name, env):
@@ -115,7 +109,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
         return variant(scope, enum, ident, e.arguments, env)
     if word == "reverse" and len(e.arguments) == 1:  # last, because specs may declare the name
         (of,) = positional(scope, e.arguments)
-        return _method(scope, of, MemberName(word).at(ident.span), replace(e, arguments=()), env)
+        built_in = RestrictedName(word, among=frozenset()).at(ident.span)
+        return _method(scope, of, built_in, replace(e, arguments=()), env)
     if word == "suspects":
         return assumptions.suspects(scope, env.me, e, env)
     if word == "signed":
@@ -246,11 +241,10 @@ def match_arguments(
 
 
 def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env) -> x.Expr:
-    free = (one.node.name for one in functions.candidates(scope, ident.text, env))
-    is_free = any(names.is_in_prelude(name) or not names.is_in_prelude(ident) for name in free)
-    is_free = is_free and not isinstance(ident, MemberName)
-    if is_free and not functions.is_in_a_role(scope, ident.text):
-        return functions.call(scope, ident.text, (of, *e.arguments), env, e.span)
+    name = ir_names.written(ident.text)
+    is_free = bool(functions.candidates(scope, ident, env))
+    if is_free and not any(ident.text in own for own in scope.role_members.values()):
+        return functions.call(scope, ident, (of, *e.arguments), env, e.span)
     receiver = expressions.infer(scope, of, env)
     receiver = receiver if is_free else as_only_node(receiver)
     if isinstance(receiver.type, t.Unknown):
@@ -258,32 +252,33 @@ def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env)
     if functions.has(scope, receiver.type, ident.text, len(e.arguments)):
         if not members.may_read(scope, receiver, ident, env):
             return POISON
+        functions.check_method_of_node(scope, receiver, ident, e, env)
         return functions.of_node(scope, receiver, ident.text, e.arguments, env, e.span)
     if is_free:
-        return functions.call(scope, ident.text, (of, *e.arguments), env, e.span)
-    match ident.text, e.arguments:
+        return functions.call(scope, ident, (of, *e.arguments), env, e.span)
+    match name, e.arguments:
         case "get" | "remove", (_,) if t.is_partial(receiver.type):
             (key,) = positional(scope, e.arguments)
-            return partial_maps.call(scope, ident.text, receiver, key, env)
+            return partial_maps.call(scope, name, receiver, key, env)
         case "finished", (ast.Name(process),) if isinstance(receiver.type, t.Role):
             return members.finished(scope, receiver, ident, env, process.text)
         case "suspects", _:
             return assumptions.suspects(scope, receiver, e, env)
     given = ", ".join(a.span.text for a in e.arguments)
-    help = written(receiver.type, ident.text, of.span.text, given)
-    if help or (Form.METHOD, ident.text) not in WRITTEN:
+    help = written(receiver.type, name, of.span.text, given)
+    if help or (Form.METHOD, name) not in WRITTEN:
         known = {w for form, w in WRITTEN if form is Form.METHOD} | set(scope.functions_named)
         what = f"method of `{t.show(receiver.type)}`"
-        scope.unknown(ident.text, ident.span, what, known, help=help)
+        scope.unknown(name, ident.span, what, known, help=help)
         return POISON
     element = receiver.type.of if isinstance(receiver.type, t.Seq | t.Bag) else None
     rest = positional(scope, e.arguments)
     args = [expressions.infer(scope, a, env, element) for a in rest]
-    arities = {_ARITIES.get(op, 1) for op in WRITTEN[Form.METHOD, ident.text]}
+    arities = {_ARITIES.get(op, 1) for op in WRITTEN[Form.METHOD, name]}
     if len(args) not in arities:
-        scope.problems.add("D311", e.span, f"`{ident.text}` takes {max(arities)} arguments")
+        scope.problems.add("D311", e.span, f"`{name}` takes {max(arities)} arguments")
         return POISON
-    return operators.apply(scope, (Form.METHOD, ident.text), [receiver, *args], e.span)
+    return operators.apply(scope, (Form.METHOD, name), [receiver, *args], e.span)
 
 
 # ---------------------------------------------------------------- r with { a: 1 }

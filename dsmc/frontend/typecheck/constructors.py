@@ -6,9 +6,9 @@ a constructor is an ordinary value unless it contains `_`, `|` or a name that bi
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen, Node
@@ -16,6 +16,7 @@ from dsmc.base.plurals import many
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import functions, members
+from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import types as t
 from dsmc.ir.names import written
@@ -25,9 +26,6 @@ from dsmc.ir.types import Type
 #: The name of the only case of a tuple.
 TUPLE = ""
 _DEFAULT_ARM = "write `else` for all other cases"
-
-#: Tells whether a name matches any value of a type.
-IsOpen: TypeAlias = Callable[[ast.Ident, Type], bool]
 
 
 class Constructor(Frozen):
@@ -81,7 +79,7 @@ def find_case(name: str, of: Type) -> int | None:
 
 @lru_cache(4096)  # each qualified name in a pattern is compared with every member of its enum
 def drop_qualifier(name: str) -> str:
-    """Return a name without the import, instance or enum before it."""
+    """Return a name without the instance or enum before it."""
     return written(name).rpartition(".")[2]
 
 
@@ -170,23 +168,24 @@ def _report_wrong_fields(
 # ---------------------------------------------------------------- patterns that are expressions
 
 
-def _is_wildcard(name: ast.Ident, _: Type) -> bool:
-    """Is the name `_`? In a pattern that cannot bind, no other name matches every value."""
-    return name.text == "_"
+def binds(name: ast.Ident, of: Type) -> bool:
+    """Does a name in a pattern stand for whatever its part holds? One that names a wrong case is an error."""
+    if isinstance(name, CaseName):
+        content = of.of if isinstance(of, t.Option) else of
+        return name.text not in list_case_names(content)
+    return isinstance(name, BoundName)
 
 
-def list_leaves(
-    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: IsOpen | None = None
-) -> Iterator[Leaf]:
+def list_leaves(scope: Scope, pattern: ast.Expr, of: Type, env: Env) -> Iterator[Leaf]:
     """Take a pattern apart as far as needed to reach its open names and its `|`, from left to right.
 
-    The leaves of `M(some(v), (1, 2))` are `v` and `(1, 2)`, if `v` is open: it matches any value.
+    The leaves of `M(some(v), (1, 2))` are `v` and `(1, 2)`, because `v` is open: the pattern binds it.
     After an error, the leaves of the wrong constructor have an unknown type.
     """
 
     def has_open_name(part: Node, of: Type) -> bool:
         if isinstance(part, ast.Name):
-            return (is_open or _is_wildcard)(part.ident, of)
+            return part.ident.text == "_" or binds(part.ident, of)
         if isinstance(part, ast.Alternatives):
             return True
         constructor = _read_expression(scope, part, of, env)
@@ -232,12 +231,13 @@ def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor |
         case ast.Call(ast.Member(ast.Name(enum) as owner, member), arguments):
             if members.find_enum(scope, owner, env):
                 return Constructor(f"{enum.text}.{drop_qualifier(member.text)}", arguments, e.span)
-        case ast.Call(ast.Name(ast.Ident(name)), arguments):
+        case ast.Call(ast.Name(ident), arguments):
+            name = ident.text
             node = scope.declared[name].node if name in scope.declared else None
             is_declared = name in scope.members or isinstance(node, ast.Message | ast.Record)
             is_likely = is_declared or _resembles_case(name, of)
             is_case = find_case(name, of) is not None
-            if is_case or (is_likely and not functions.candidates(scope, name, env)):
+            if is_case or (is_likely and not functions.candidates(scope, ident, env)):
                 return Constructor(name, arguments, e.span)
     return None
 

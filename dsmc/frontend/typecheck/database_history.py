@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions
-from dsmc.frontend.typecheck.expansion.renaming import DatabaseName, RecordCall, RecordingBlock
+from dsmc.frontend.typecheck.expansion.markers import DatabaseName, RecordCall, RecordingBlock
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -11,7 +11,11 @@ def declare(scope: Scope, item: ast.Declaration) -> bool:
     """Note the names that a declaration makes known; False if it is one too many."""
     match item:
         case ast.Function():
-            return _function(scope, item)
+            scope.functions_named.setdefault(item.name.text, []).append(item)
+            return True
+        case ast.Scenario(name):
+            scope.scenarios.add(name.text)
+            return True
         case ast.Enum(name, members):
             new = scope.declare(name, item)
             _members(scope, name.text, tuple(m.name for m in members) if new else ())
@@ -25,8 +29,7 @@ def declare(scope: Scope, item: ast.Declaration) -> bool:
             ast.Const(name) | ast.Symbols(name) | ast.Record(name) | ast.TypeAlias_(name)
             | ast.Message(name) | ast.Procedure(name) | ast.Variable(_, name) | ast.History(name)
             | ast.Object(name) | ast.Action(_, name) | ast.Formula(_, name) | ast.Law(name)
-            | ast.LeadsTo(name) | ast.Witness(name) | ast.WitnessAction(name) | ast.Scenario(name)
-            | ast.Refines(name)
+            | ast.LeadsTo(name) | ast.Witness(name) | ast.WitnessAction(name) | ast.Refines(name)
         ):  # fmt: skip
             return scope.declare(name, item)
         case ast.FaultHandler(fault, _, instance):
@@ -36,30 +39,9 @@ def declare(scope: Scope, item: ast.Declaration) -> bool:
             return True
 
 
-def _function(scope: Scope, item: ast.Function) -> bool:
-    """Functions of one name may differ in the type of their first parameter."""
-    named = scope.functions_named.setdefault(item.name.text, [])
-    first = item.parameters[0].type if item.parameters else None
-    if any((f.parameters[0].type if f.parameters else None) == first for f in named):
-        scope.problems.add(
-            "D202",
-            item.name.span,
-            f"`{item.name.text}` is declared twice",
-            help="rename one of them, or give their first parameters different types",
-        )
-        return False
-    named.append(item)
-    return True
-
-
 def _members(scope: Scope, enum: str, members: tuple[ast.Ident, ...]) -> None:
-    seen: set[str] = set()
-    for member in members:
-        if member.text in seen:
-            scope.problems.add("D202", member.span, f"`{member.text}` is declared twice")
-            continue
-        scope.members.setdefault(member.text, []).append((enum, len(seen)))
-        seen.add(member.text)
+    for number, member in enumerate(dict.fromkeys(member.text for member in members)):
+        scope.members.setdefault(member, []).append((enum, number))
 
 
 def _not_up(scope: Scope, name: ast.Ident, member: ast.RoleMember) -> None:

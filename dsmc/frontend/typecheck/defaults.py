@@ -5,7 +5,6 @@ field in a variable that is given no first value.
 from __future__ import annotations
 
 from dsmc.base.budget import spend
-from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
 from dsmc.frontend.typecheck.scope import (
@@ -15,7 +14,6 @@ from dsmc.frontend.typecheck.scope import (
     Fields,
     Mode,
     Scope,
-    TopLevelCode,
 )
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -27,9 +25,8 @@ def field(scope: Scope, of: Fields, name: str, env: Env) -> x.Expr | None:
     if name not in of.defaults:
         return None
     default = of.defaults[name]
-    where = replace(env.left_out, top_level=TopLevelCode(default.span.source))
     with scope.with_generics(of.given):
-        return expressions.check(scope, default, where, of.types[name], f"`{name}`")
+        return expressions.check(scope, default, env.left_out, of.types[name], f"`{name}`")
 
 
 def check_all(scope: Scope) -> None:

@@ -6,7 +6,6 @@ import re
 from itertools import count, takewhile
 from string import Formatter
 
-from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
 from dsmc.frontend.prelude.components import find_sense
 from dsmc.frontend.syntax import ast
@@ -27,10 +26,8 @@ _BECOMES = (BECOMES,)
 def declare_event(scope: Scope, node: ast.EventDeclaration) -> None:
     """Add an event to the scope. Events have their own namespace, because only `emit` names them."""
     name = node.name.text
-    if earlier := scope.events.get(name):
-        notes = (Note(earlier.span, "first declared here"),)
-        scope.problems.add("D202", node.name.span, f"`{name}` is declared twice", notes=notes)
-        return
+    if name in scope.events:
+        return  # the resolver has reported it
     fields: dict[str, Type] = {}
     for field in node.fields:
         if field.name.text in fields:

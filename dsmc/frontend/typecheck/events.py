@@ -11,7 +11,6 @@ from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, messages, recovery
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
-from dsmc.frontend.typecheck.expansion.renaming import MemberName
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -79,7 +78,7 @@ def is_history(scope: Scope, call: ast.Expr) -> bool:
         case ast.Call(ast.Member() as member):
             return is_history(scope, member)
         case ast.Member(ast.Name(ident) | ast.Index(ast.Name(ident))):
-            declared = None if isinstance(ident, MemberName) else scope.declared.get(ident.text)
+            declared = scope.declared.get(ident.text)
             return declared is not None and isinstance(declared.node, ast.History)
         case _:
             return False

@@ -123,6 +123,8 @@ def _infer(scope: Scope, written: ast.Expr, env: Env, hint: Type | None) -> x.Ex
             return matching.match(scope, written, env, hint)
         case ast.Alternatives():
             return alternatives.report_misplaced(scope, written)
+        case ast.Compared():
+            raise AssertionError("expansion replaces `== x` by its value")
         case ast.ValueWithLocals():
             return _with_locals(scope, written, env, hint)
         case ast.GenericType():
@@ -326,7 +328,6 @@ def _with_locals(scope: Scope, e: ast.ValueWithLocals, env: Env, hint: Type | No
     for local in e.locals:
         value = infer(scope, local.value, env)
         name = scope.fresh(local.name.text)
-        names.check_unused(scope, local.name, env)
         if env.old and any(isinstance(part, x.Global) for part in x.walk(value)):
             # A name is short for its value: `old` asks for what that was before the step.
             env = env.bind(local.name.text, value)

@@ -65,7 +65,7 @@ class FieldChecker:
             if argument is None:
                 continue
             _, field_type = kind.fields[index]
-            for leaf in self._list_leaves(argument, field_type):
+            for leaf in constructors.list_leaves(self._scope, argument, field_type, self.env):
                 if isinstance(leaf.written, ast.Name | ast.Alternatives):
                     written += list_pattern_names(leaf.written)
                 for path, part in self._check_leaf(leaf).items():
@@ -76,18 +76,16 @@ class FieldChecker:
         if self._choices:
             self._check_choices()
 
-        new_names = self.env.names.keys() - self._outer.names.keys()
+        outer = self._outer.names
+        new_names = {name for name, value in self.env.names.items() if value is not outer.get(name)}
         in_order = dict.fromkeys(ident.text for ident in written)
         self.bound = [self.env.names[name] for name in in_order if name in new_names]
 
-    def _is_open(self, name: ast.Ident, of: Type) -> bool:
-        return patterns.is_open(self._scope, name, of, self._outer)
-
-    def _list_leaves(self, pattern: ast.Expr, of: Type) -> Iterator[constructors.Leaf]:
-        return constructors.list_leaves(self._scope, pattern, of, self.env, self._is_open)
-
     def _is_compared(self, name: ast.Ident, of: Type, env: Env) -> bool:
-        return patterns.is_compared(self._scope, name, of, env, patterns.Place.FIELD, self._code)
+        """A name that the pattern binds is compared with each further part for which it stands."""
+        if name.text in env.names and name.text not in self._outer.names:
+            return True
+        return not patterns.check_binding(self._scope, name, of, self._code)
 
     def _check_leaf(self, leaf: constructors.Leaf) -> dict[_Path, Part]:
         """Decide whether a leaf ignores, compares or binds its part. A value may compare several parts."""
@@ -114,7 +112,7 @@ class FieldChecker:
         parts, written = zip(*self._choices, strict=True)
         whole = x.Make(t.Tuple(tuple(part.type for part in parts)), parts)
         pattern = ast.TupleValue(written).at(written[0].span)
-        combinations = expand(self._scope, pattern, whole.type, self.env, self._is_open)
+        combinations = expand(self._scope, pattern, whole.type, self.env)
         matches = [self._match(leaves, parts) for leaves in combinations]
         fits_any = alternatives.join([match.condition for match in matches])
         self.tests = (fits_any,)
@@ -171,7 +169,7 @@ def _poison_names(leaves: Sequence[constructors.Leaf], env: Env) -> alternatives
 
 
 def expand(
-    scope: Scope, pattern: ast.Expr, of: Type, env: Env, is_open: constructors.IsOpen | None = None
+    scope: Scope, pattern: ast.Expr, of: Type, env: Env
 ) -> list[tuple[constructors.Leaf, ...]]:
     """Return the leaves of each combination of the alternatives in a pattern, from left to right."""
 
@@ -181,11 +179,11 @@ def expand(
         options = (
             tuple(replace(inner, path=(*leaf.path, *inner.path)) for inner in leaves)
             for item in leaf.written.items
-            for leaves in expand(scope, item, leaf.type, env, is_open)
+            for leaves in expand(scope, item, leaf.type, env)
         )
         return alternatives.limit(scope, options, leaf.written.span)
 
-    leaves = constructors.list_leaves(scope, pattern, of, env, is_open)
+    leaves = constructors.list_leaves(scope, pattern, of, env)
     combinations = (tuple(chain(*options)) for options in product(*map(list_options, leaves)))
     return alternatives.limit(scope, combinations, pattern.span)
 

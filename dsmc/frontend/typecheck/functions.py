@@ -6,21 +6,21 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, TypeAlias
 
+from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_library, is_prelude
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.expansion.markers import RestrictedName
 from dsmc.frontend.typecheck.scope import (
     Env,
     Mode,
-    Reading,
     Scope,
-    TopLevelCode,
-    belongs_to_importer,
 )
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
 from dsmc.ir.system import Function
 from dsmc.ir.types import Type
@@ -38,16 +38,19 @@ class Candidate(Frozen):
     role: str
 
 
-def candidates(scope: Scope, name: str, env: Env) -> list[Candidate]:
+def candidates(scope: Scope, ident: ast.Ident, env: Env) -> list[Candidate]:
     """The functions of a name that can be called here; the user's come before the prelude's."""
+    name = ir_names.written(ident.text) if isinstance(ident, RestrictedName) else ident.text
     found = []
     if env.role is not None:
         declared = scope.role_members.get(env.role.name, {}).get(name)
         if declared is not None and isinstance(declared.node, ast.Function):
             found.append(Candidate(declared.node, env.role.name))
     outer = sorted(scope.functions_named.get(name, []), key=lambda f: is_prelude(f.span.source))
-    top_level = [Candidate(node, "") for node in outer]
-    return top_level + found if found and not scope.sees_member(name, env) else found + top_level
+    found += [Candidate(node, "") for node in outer]
+    if isinstance(ident, RestrictedName):
+        return [option for option in found if option.node.span in ident.among]
+    return found
 
 
 def of_node(
@@ -56,16 +59,11 @@ def of_node(
     """A function of a node's role, as that node would call it."""
     assert isinstance(node.type, t.Role)
     if isinstance(node, x.Local | x.Lit):
-        at = replace(env, names={**env.names, "self": node}, role=node.type, top_level=None)
-        return call(scope, name, arguments, env, span, at=at)
+        at = replace(env, names={**env.names, "self": node}, role=node.type)
+        return call(scope, ast.Ident(name), arguments, env, span, at=at)
     one = x.Local(scope.fresh("it"), node.type)
     found = of_node(scope, one, name, arguments, env, span)
     return x.Let(one.name, node, found, found.type)
-
-
-def is_in_a_role(scope: Scope, name: str) -> bool:
-    """Does a role declare something of the name?"""
-    return any(name in members for members in scope.role_members.values())
 
 
 def has(scope: Scope, role: Type, name: str, count: int) -> bool:
@@ -83,28 +81,33 @@ def takes(node: ast.Function, count: int) -> bool:
 
 
 def call(
-    scope: Scope, name: str, arguments: Arguments, env: Env, span: Span, *, at: Env | None = None
+    scope: Scope,
+    ident: ast.Ident,
+    arguments: Arguments,
+    env: Env,
+    span: Span,
+    *,
+    at: Env | None = None,
 ) -> x.Expr:
-    """The first function of the name that fits, applied; of those that are known `at` another place, if one
-    is given.
+    """The function of the name that fits, applied; of those that are known `at` another place, if one is
+    given.
     """
     from dsmc.frontend.typecheck.calls import positional
-    from dsmc.frontend.typecheck.generics import fits
 
     written = positional(scope, arguments)
-    at = at or env
-    options = candidates(scope, name, at)
+    name = ir_names.written(ident.text)
+    options = candidates(scope, ident, at or env)
+    options = options[:1] if at else options  # the function of a node has no overloads
     args = [
         expressions.infer(scope, a, env, _hint(scope, options, i)) for i, a in enumerate(written)
     ]
     if any(isinstance(a.type, t.Unknown) for a in args):
         return POISON
-    for option in options:
-        with scope.with_generics({}):
-            bindings = fits(scope, option.node, args)
-        if bindings is not None:
-            _warn_if_passed_over(scope, options, option, args, at)
-            return _applied(scope, option, bindings, args, written, at, span)
+    fitting = _list_fitting(scope, options, args)
+    if fitting:
+        option, bindings = fitting[0]
+        _check_unique(scope, [option for option, _ in fitting], span)
+        return _applied(scope, option, bindings, args, written, at or env, span)
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
     wanted = " or ".join(_signature(o.node) for o in options)
     scope.problems.add(
@@ -116,26 +119,46 @@ def call(
     return POISON
 
 
-def _warn_if_passed_over(
-    scope: Scope, options: list[Candidate], chosen: Candidate, args: list[x.Expr], env: Env
-) -> None:
-    """Warn if a call in code outside the roles fits both a top-level function and the role's."""
+def _list_fitting(
+    scope: Scope, options: list[Candidate], args: list[x.Expr]
+) -> list[tuple[Candidate, Bindings]]:
+    """Return the functions that take some arguments. The user's own hide those of the library."""
     from dsmc.frontend.typecheck.generics import fits
 
-    name = chosen.node.name.text
-    if env.top_level is None or belongs_to_importer(name, env):
-        return
-    for other in options:
-        if other.role == chosen.role or (chosen.role and is_library(other.node.span.source)):
-            continue
+    fitting: list[tuple[Candidate, Bindings]] = []
+    for option in options:
+        if fitting and is_prelude(option.node.span.source):
+            break
         with scope.with_generics({}):
-            if fits(scope, other.node, args) is None:
-                continue
-        if chosen.role:
-            scope.warn_of_namesake(name, chosen.node, env, Reading.MEMBER_OF_SAME_FILE)
-        else:
-            scope.warn_of_namesake(name, other.node, env, Reading.TOP_LEVEL)
-        return
+            bindings = fits(scope, option.node, args)
+        if bindings is not None:
+            fitting.append((option, bindings))
+    return fitting
+
+
+def _check_unique(scope: Scope, fitting: list[Candidate], span: Span) -> None:
+    """Report a call that fits several overloads."""
+    name = fitting[0].node.name.span.text if len(fitting) > 1 else ""
+    if name and name not in scope.forgiven:
+        message = f"`{name}` is ambiguous"
+        notes = tuple(Note(option.node.name.span, "this function fits") for option in fitting)
+        scope.problems.add("D219", span, message, help="rename one of the functions", notes=notes)
+
+
+def check_method_of_node(
+    scope: Scope, node: x.Expr, ident: ast.Ident, call: ast.Call, env: Env
+) -> None:
+    """Report `p.f(x)` if it fits a top-level `f(p, x)` as well as the function of the node's role."""
+    from dsmc.frontend.typecheck.calls import positional
+
+    assert isinstance(node.type, t.Role)
+    rivals = [option for option in candidates(scope, ident, env) if not option.role]
+    rivals = [option for option in rivals if not is_prelude(option.node.span.source)]
+    if rivals:
+        args = [expressions.infer(scope, e, env) for e in positional(scope, call.arguments)]
+        own = candidates(scope, ast.Ident(ident.text), replace(env, role=node.type))[0]
+        fitting = _list_fitting(scope, rivals, [node, *args])
+        _check_unique(scope, [own, *(option for option, _ in fitting)], call.span)
 
 
 def _hint(scope: Scope, options: list[Candidate], place: int) -> Type | None:
@@ -164,10 +187,8 @@ def _applied(
         len(args) :
     ]:
         assert param.default is not None
-        top_level = None if option.role else TopLevelCode(param.span.source)
-        where = replace(env.left_out, top_level=top_level)
         with scope.with_generics(bindings):
-            args.append(expressions.check(scope, param.default, where, of))
+            args.append(expressions.check(scope, param.default, env.left_out, of))
         spans.append(span)
     converted = tuple(
         convert(scope, a, of, s, f"`{name}`")
@@ -194,7 +215,7 @@ def _written_in(
         if not isinstance(arg, x.Local | x.Lit):
             lets.append((scope.fresh(param.name.text), arg))
             names[param.name.text] = x.Local(lets[-1][0], arg.type)
-    inner = replace(env, names=names, role=env.role if option.role else None, top_level=None)
+    inner = replace(env, names=names, role=env.role if option.role else None)
     with scope.with_generics(bindings), scope.checking(function.name):
         result = _body(scope, option.node, inner)
     for name, value in reversed(lets):
@@ -249,7 +270,15 @@ def _unique_name(scope: Scope, option: Candidate, bindings: Bindings) -> str:
     prefix = f"{option.role}." if option.role else ""
     first = option.node.parameters[0].type.span.text if option.node.parameters else ""
     given = [str(b) if isinstance(b, int) else t.show(b) for b in bindings.values()]
-    several = not option.role and len(scope.functions_named[option.node.name.text]) > 1
+    namesakes = [] if option.role else scope.functions_named[option.node.name.text]
+    several = len(namesakes) > 1
+    twins = [
+        other
+        for other in namesakes
+        if other.parameters[:1] and other.parameters[0].type.span.text == first
+    ]
+    if len(twins) > 1 and is_prelude(option.node.span.source):
+        prefix = "import."  # the user has the same overload
     overloaded = f"({first})" if several or option.node.type_parameters else ""
     return f"{prefix}{option.node.name.text}{overloaded}" + (
         f"<{', '.join(given)}>" if given else ""

@@ -199,7 +199,7 @@ def promises(scope: Scope, items: list[tuple[Node, str]]) -> tuple[Promise, ...]
     found: dict[str, Promise] = {}
     for name, node, doc in stated:
         made = _promise(scope, node, name, doc, several=names.count(name) > 1)
-        if made is not None and (made.property in found or made.property in scope.declared):
+        if made is not None and made.property in (*found, *scope.declared, *scope.scenarios):
             whole = made.stated_by or found.get(made.property, made).stated_by
             scope.problems.add(
                 "D202", node.span, f"a property named `{made.property}` already exists",

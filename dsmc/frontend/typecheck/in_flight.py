@@ -63,8 +63,9 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
     case = next((i for i, kind in enumerate(scope.messages) if kind.name == name), None)
     if case is None or name in env.names or ir_names.written(container) != "network":
         return None
-    is_hidden = names.is_taken(scope, ast.Ident(container), env)
-    if is_hidden or functions.candidates(scope, container, env):
+    if names.is_value(scope, container, env):
+        return None
+    if functions.candidates(scope, ast.Ident(container), env):
         return None
     bag = expressions.infer(scope, e.right, env)
     if not isinstance(bag.type, t.Bag):

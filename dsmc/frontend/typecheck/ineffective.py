@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from dsmc.base.diagnostics import Diagnostic, Problems
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion import list_idle_blocks
-from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
@@ -51,7 +50,7 @@ def _check_given_types(files: tuple[Parsed, ...], instance: Instance) -> Iterato
     """Warn of a type on a line that only sets a constant, as in a model or a `use`."""
     given: list[Node] = list(instance.typed)
     for node in (node for parsed in files for node in inside(parsed.file)):
-        if isinstance(node, ast.Use | ast.ImportFile | ast.Refines):
+        if isinstance(node, ast.Use | ast.Refines):
             given += node.items if isinstance(node, ast.Refines) else node.constants
     for const in given:
         if isinstance(const, ast.Const) and const.type:
@@ -114,7 +113,7 @@ def depends_on_network(message: ast.Message, network: ast.Network) -> bool:
 
 
 def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
-    """Warn of a useless `final` or detector, a repeated parameter, and further groups in a partition."""
+    """Warn of a useless `final` or detector, and further groups in a partition."""
     checks_deadlock = any(isinstance(node, ast.NoDeadlock | ast.Process) for node in nodes)
     for node in nodes:
         match node:
@@ -123,12 +122,6 @@ def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
                 yield report_ineffective("`final`", node.span, reason, help="add `no deadlock`")
             case ast.Detector() if not mentions_suspects(nodes):
                 yield report_ineffective("this detector", node.span, "nothing calls `suspects`")
-            case ast.Procedure(_, parameters):
-                names = [parameter.name for parameter in parameters]
-                for position, name in enumerate(names):
-                    if name.text != "_" and name in names[position + 1 :]:
-                        reason = "a later parameter has this name, and the two are not compared"
-                        yield report_ineffective("this name", name.span, reason)
             case ast.FaultClause(parts):
                 partitions = [part for part in parts if isinstance(part, ast.Groups)]
                 for groups in partitions[1:]:
@@ -139,14 +132,12 @@ def _check_declarations(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
 
 def _check_instances(files: tuple[Parsed, ...]) -> Iterator[Diagnostic]:
     """Warn of the code of instances that no role runs."""
-    if not any(isinstance(item, ast.Component) for parsed in files for item in parsed.file.items):
+    items = [item for parsed in files for item in parsed.file.items]
+    if any(isinstance(item, ast.Role) for item in items):
         return
-    for items in Project(files, Problems()).items.values():
-        if any(isinstance(item, ast.Role) for item in items):
-            continue
-        for item in items:
-            if isinstance(item, ast.Use):
-                yield report_ineffective("this instance", item.span, "there is no role to run it")
+    for item in items:
+        if isinstance(item, ast.Use):
+            yield report_ineffective("this instance", item.span, "there is no role to run it")
 
 
 def _check_role_blocks(files: tuple[Parsed, ...], instance: Instance) -> Iterator[Diagnostic]:

@@ -13,13 +13,13 @@ from dsmc.frontend.typecheck import (
     alternatives,
     constructors,
     expressions,
-    names,
     operators,
     patterns,
 )
 from dsmc.frontend.typecheck.constructors import Constructor
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.exhaustiveness import Coverage, Shape
+from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -28,7 +28,7 @@ from dsmc.ir.types import Type
 
 _EQUALS = (Form.INFIX, "==")
 _COMPLETE = "add the missing cases, or `else => …`"
-_UNCOUNTED = "an arm with a number, a constant or a repeated name does not cover a case"
+_UNCOUNTED = "an arm with a number, a constant or `== x` does not cover a case"
 
 
 def match(scope: Scope, e: ast.MatchValue, env: Env, hint: Type | None) -> x.Expr:
@@ -176,7 +176,7 @@ def _make_arm(scope: Scope, number: int, checkers: Sequence[_ArmChecker]) -> Mat
 
 def _is_flat(pattern: ast.MatchPattern) -> bool:
     """Is it `else`, or a named case with only names in its fields?"""
-    if isinstance(pattern, ast.ElsePattern | ast.TuplePattern | ast.OrPattern):
+    if not isinstance(pattern, ast.NothingPattern | ast.SomethingPattern | ast.NamePattern):
         return isinstance(pattern, ast.ElsePattern)
     return all(isinstance(part, ast.Ident) for part in _read_constructor(pattern).arguments)
 
@@ -234,21 +234,21 @@ class _ArmChecker:
                 return None
             case ast.Ident():
                 return self._check_name(part, value)
+            case ast.Name(BoundName() as name):
+                return self._check_name(name, value)
             case _ if isinstance(part, ast.ConstructorPattern):
                 return self._check_constructor(part, value)
         return self._compare(part, value)
 
     def _check_name(self, name: ast.Ident, value: x.Expr) -> Shape | None:
-        scope, env, unique = self._scope, self._env, self._scope.fresh(name.text)
+        scope, unique = self._scope, self._scope.fresh(name.text)
         if name.text in self.bound:
-            scope.compares[name.span] = True
             self._test_equal(value, self.bound[name.text].value, name.span)
             self.is_exact, self.compares_values = False, True
-        elif patterns.is_compared(scope, name, value.type, env, patterns.Place.ARM, [self._code]):
+        elif name.text != "_" and not patterns.check_binding(scope, name, value.type, [self._code]):
             return self._compare(ast.Name(name).at(name.span), value)
         else:
             self.bindings.append((name.text, unique, value))
-            names.check_unused(scope, name, env)
             if name.text != "_":
                 self.bound[name.text] = alternatives.Binding(name, value)
         return None

@@ -15,7 +15,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
-from dsmc.frontend.typecheck.expansion.renaming import FieldOrVariable
+from dsmc.frontend.typecheck.expansion.markers import FieldOrVariable
 from dsmc.frontend.typecheck.scope import Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
@@ -97,7 +97,7 @@ def find_enum(scope: Scope, of: ast.Expr, env: Env) -> Type | None:
 
 def _read_type_name(scope: Scope, e: ast.Expr, env: Env) -> str:
     """Return the name before a dot if it may be that of a type, and else nothing."""
-    if isinstance(e, ast.Name) and names.may_be_type(scope, e.ident, env):
+    if isinstance(e, ast.Name) and e.ident.text not in env.names:
         return e.ident.text
     return ""
 

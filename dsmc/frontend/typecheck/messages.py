@@ -22,8 +22,10 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import a_message, a_type
+from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
+from dsmc.ir import names as ir_names
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.faults import number_nodes
@@ -178,13 +180,11 @@ def _sender(
     if receiver.sender is None:
         return env, x.TRUE
     name, written = receiver.sender.name, receiver.sender.domain
-    place, code = patterns.Place.SENDER, (*receiver.pattern.arguments, receiver.when, receiver.body)
-    if name and not written and patterns.is_compared(scope, name, raw.type, env, place, code):
+    if name and not written and name.text != "_" and not isinstance(name, BoundName):
         named = names.find_type(scope, name, env)
         if isinstance(named, t.Role | t.NodeId):
-            names.warn_of_hidden_variable(scope, name, env)
             return env, _among(scope, raw, x.whole(named), name.span)
-        if not names.is_taken(scope, names.decide(scope, name, env), env):
+        if not names.is_value(scope, name.text, env):
             known = [role.name for role in scope.roles]
             scope.unknown(name.text, name.span, "role", known, few=True)
             return env, x.TRUE
@@ -192,7 +192,6 @@ def _sender(
     if name is None:
         assert written is not None
         return env, _among(scope, raw, check_nodes(scope, written, env), written.span)
-    names.check_unused(scope, name, env)
     value: x.Expr = raw
     condition: x.Expr = x.TRUE
     if written is not None:
@@ -245,6 +244,7 @@ def order_arguments(
             value: ast.Expr = ast.Name(argument.name).at(argument.name.span)
             place = fields.index(argument.name.text) if argument.name.text in fields else place
             typed.append(argument)
+            scope.forgiven |= {argument.name.text}
         elif isinstance(argument, ast.NamedArgument):
             if argument.name.text not in fields:
                 scope.unknown(
@@ -346,7 +346,7 @@ def quorum(
         element = x.Make(t.Tuple(tuple(b.type for b in found.bound)), tuple(found.bound))
     voters = _voters(found)
     size = t.names_count(voters)
-    if count.number is None or _is_majority(scope, count, env):
+    if count.number is None or _is_majority(count):
         found.pattern = _restrict_to_senders(scope, found.pattern, written.sender, env)
     wanted = _threshold(scope, count, found.pattern, size, env)
     if count.is_lowered and isinstance(wanted.type, t.Int):
@@ -355,7 +355,6 @@ def quorum(
     of = t.Bag(element.type, size)
     name = scope.fresh(bound.text if bound else "replies")
     if bound is not None:
-        names.check_unused(scope, bound, env)
         env = env.bind(bound.text, x.Local(name, of))
         hint = f"`{bound.text}` holds no messages: {_describe_element(found)}"
         env = replace(env, quorum_bags=((of, hint), *env.quorum_bags))
@@ -378,12 +377,10 @@ def _agree(
     scope: Scope, written: ast.QuorumHandler | ast.Collect, found: Matched
 ) -> dict[str, x.Expr]:
     """Make the messages of a quorum agree in the fields that its guard or body uses. Return these."""
-    used = patterns.list_free_names((written.when, written.body))
-    used -= {written.bound.text} if written.bound else set()
+    used = patterns.list_read_names(written.pattern)
     fields = [field and x.Local(*field) for field in found.pattern.bound]
     named = {name: e for name, e in found.env.names.items() if e in fields}
     agreed = {name: e for name, e in named.items() if name in used}
-    patterns.check_quorum_names(scope, written, named.keys() - used)
     for name, field in agreed.items():
         types.dense(scope, field.type, written.pattern.span, f"`{name}`, on which a quorum agrees,")
         found.bound.remove(field)
@@ -401,7 +398,7 @@ def _check_alternatives(
         message = "the alternatives in a quorum cannot read a variable or call a function"
         help = "bind the field, and count the matching values in the guard: `… as acks when …`"
         scope.problems.add("D328", written.pattern.span, message, help=help)
-    used = patterns.list_free_names((written.when, written.body))
+    used = patterns.list_read_names(written.pattern)
     wrong = [name for name in found.from_alternatives if name.text in used]
     for name in wrong:
         message = f"a quorum cannot agree on `{name.span.text}`, because alternatives bind it"
@@ -426,11 +423,9 @@ def _restrict_to_senders(
     return replace(pattern, senders=x.Apply(Op.IN, (raw, x.Lit(nodes, t.Set(raw.type))), t.BOOL))
 
 
-def _is_majority(scope: Scope, count: ast.Count, env: Env) -> bool:
-    match count.number:
-        case ast.Name(ast.Ident("majority") as word):
-            return names.find(scope, word, env, None) is None
-    return False
+def _is_majority(count: ast.Count) -> bool:
+    number = count.number
+    return isinstance(number, ast.Name) and ir_names.written(number.ident.text) == "majority"
 
 
 def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, env: Env) -> x.Expr:
@@ -442,7 +437,7 @@ def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, en
             return x.Apply(Op.COUNT, (among,), t.Int(0, size)).at(count.span)
         case None:
             return _size_quorum(scope, among).at(count.span)
-        case _ if _is_majority(scope, count, env):
+        case _ if _is_majority(count):
             return x.Apply(Op.MAJORITY, (among,), t.Int(1, size // 2 + 1)).at(count.span)
         case ast.Number(value) if not 1 <= value <= size:
             scope.problems.add(

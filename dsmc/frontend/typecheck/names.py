@@ -1,27 +1,23 @@
-"""What a single name means."""
+"""The value of a single name, which the resolver and expansion have made unique."""
 
 from __future__ import annotations
 
-from dsmc.base.diagnostics import Diagnostic, did_you_mean
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import can_see, is_library, is_prelude
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, variables
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
-from dsmc.frontend.typecheck.expansion.renaming import MemberName, UndecidedName
+from dsmc.frontend.typecheck.expansion.markers import RestrictedName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.names import is_own, is_within, shown, split_qualified, written
+from dsmc.ir.names import is_own, shown, written
 from dsmc.ir.ops import Op
-from dsmc.ir.signatures import join
 from dsmc.ir.system import Storage, Variable
 from dsmc.ir.types import Type
-
-#: What a name means rather than a member of an enum.
-_BEFORE_ENUM_MEMBERS = ast.Const | ast.Variable | ast.Message | ast.Procedure | ast.History
 
 
 def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr:
@@ -57,11 +53,10 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
-    ident = decide(scope, ident, env, hint)
     name = ident.text
     if name in env.names:
         return env.names[name]
-    if env.role is not None and env.me is not None and scope.sees_member(name, env):
+    if env.role is not None and env.me is not None:
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
             return read_own(scope, variable, env.me, env, ident.span)
@@ -71,59 +66,9 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     return _declared(scope, ident, env, hint)
 
 
-def decide(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> ast.Ident:
-    """Return the name that is meant, where expansion has left the choice between two."""
-    if isinstance(ident, UndecidedName) and _is_of_target(scope, ident, env, hint):
-        return ast.Ident(ident.written).at(ident.span)
-    return ident
-
-
-def _is_of_target(scope: Scope, ident: UndecidedName, env: Env, hint: Type | None) -> bool:
-    """Does it mean a name of the message, or a variable of the node, for which the code runs?"""
-    if ident.text in env.names:
-        return False
-    if ident.written in env.names:
-        return True
-    if _is_bound_to_import(ident, env):
-        return False
-    variable = variables.of_role(scope, env.role, ident.written) if env.role else None
-    if variable is None or _fits_only_as_case(ident.text, variable.type, hint):
-        return False
-    return scope.sees_member(ident.written, env, rival_name=ident.text)
-
-
-def _is_bound_to_import(ident: UndecidedName, env: Env) -> bool:
-    """Is it a name that a named import declares, in a default or in code that a foreign role runs?
-
-    A variable of the role never hides such a name.
-    """
-    home, _ = split_qualified(ident.text)
-    if not home or env.role is None or env.top_level is None:
-        return False
-    return env.is_default or not is_within(env.role.name, home)
-
-
-def _fits_only_as_case(name: str, variable_type: Type, hint: Type | None) -> bool:
-    """Is an enum member or a message of this name expected here, where the variable would be a type error?"""
-    wanted = hint.of if isinstance(hint, t.Option | t.Set) else hint
-    if isinstance(wanted, t.Enum):
-        return name in wanted.members and not _can_hold(variable_type, wanted)
-    if isinstance(wanted, t.Message):
-        return name in dict(t.cases(wanted)) and not _can_hold(variable_type, wanted)
-    return False
-
-
-def _can_hold(of: Type, wanted: Type) -> bool:
-    """Can a value of the type, or a part of one, have the wanted type?"""
-    return join(of, wanted) is not None or any(_can_hold(part, wanted) for part in t.parts(of))
-
-
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
-    hides = declared and isinstance(declared.node, _BEFORE_ENUM_MEMBERS)
-    if declared and hides and not can_see(ident.span.source, declared.node.span.source):
-        declared = None
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
@@ -203,6 +148,8 @@ def read_own(scope: Scope, variable: Variable, node: x.Expr, env: Env, span: Spa
 def find_enum(scope: Scope, ident: ast.Ident, hint: Type | None) -> Type | None:
     """The enum that has a variant of this name."""
     enums = scope.members.get(ident.text, [])
+    if isinstance(ident, RestrictedName):
+        enums = [pair for pair in enums if scope.declared[pair[0]].node.span in ident.among]
     if not enums:
         return None
     wanted = hint.of if isinstance(hint, t.Option | t.Set) else hint
@@ -210,10 +157,6 @@ def find_enum(scope: Scope, ident: ast.Ident, hint: Type | None) -> Type | None:
     name = wanted.name if isinstance(wanted, t.Enum | t.Message) else ""
     chosen = [e for e in enums if shown(e[0]) == name and scope.types.get(e[0], wanted) == wanted]
     enums = [pair for pair in enums if not is_own(pair[0])] or enums
-    if not chosen and len(enums) > 1:
-        enums = [
-            e for e in enums if e[0] in scope.declared and _is_alike(scope, e[0], ident)
-        ] or enums
     if not chosen and len(enums) > 1:
         listed = " or ".join(f"`{enum}.{ident.text}`" for enum, _ in enums)
         scope.problems.add(
@@ -245,63 +188,16 @@ def own(scope: Scope, written: ast.OwnNode | ast.OtherNodes, env: Env) -> x.Expr
     return x.Apply(Op.MINUS, (x.whole(env.role), mine), t.Set(env.role))
 
 
-def may_be_type(scope: Scope, ident: ast.Ident, env: Env) -> bool:
-    """Can it name a type? A local, a field of a message and a member of an imported role cannot."""
-    return not isinstance(ident, MemberName) and decide(scope, ident, env).text not in env.names
+def is_value(scope: Scope, name: str, env: Env) -> bool:
+    """Is it the name of a local, a variable or a constant?"""
+    declared = scope.declared.get(name)
+    if name in env.names or (declared and isinstance(declared.node, ast.Const | ast.Variable)):
+        return True
+    return env.role is not None and variables.of_role(scope, env.role, name) is not None
 
 
 def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
     """Return the type that a name means where a type or a collection may stand, as after `in`."""
-    return types.lookup(scope, ident.text, ident.span) if may_be_type(scope, ident, env) else None
-
-
-def warn_of_hidden_variable(scope: Scope, ident: ast.Ident, env: Env) -> None:
-    """Warn if a name was taken for a type, although a variable of the role could stand there too."""
-    name = decide(scope, ident, env).text
-    variable = variables.of_role(scope, env.role, name) if env.role else None
-    if variable is None:
-        return
-    assert isinstance(variable.type, t.Map)
-    if isinstance(variable.type.value, t.Bool | t.Int | t.Enum | t.Symbols):
-        return
-    message = f"here `{name}` means the type, and not the role's variable"
-    help = f"rename one of them, or write `self.{name}` where you mean the variable"
-    scope.ambiguities.append(Diagnostic("D894", message, ident.span, help=help))
-
-
-def is_taken(scope: Scope, ident: ast.Ident, env: Env) -> bool:
-    """Is it the name of a local, a variable or a constant that the code can see?"""
-    name = ident.text
-    hides = name in env.names or name in scope.generics
-    declared = None if isinstance(ident, MemberName) else scope.declared.get(name)
-    hides = hides or (declared is not None and isinstance(declared.node, ast.Const | ast.Variable))
-    if env.role is not None and env.me is not None:
-        hides = hides or variables.of_role(scope, env.role, name) is not None
-    return hides
-
-
-def is_in_prelude(ident: ast.Ident) -> bool:
-    """Is the name written in dsmc's own library, which the user's declarations must not affect?"""
-    return is_prelude(ident.span.source)
-
-
-def _is_alike(scope: Scope, declared: str, ident: ast.Ident) -> bool:
-    """Are a declaration and a name both the user's, or both the library's?"""
-    one, other = scope.declared[declared].node.span.source, ident.span.source
-    return one is other or is_library(one) == is_library(other)
-
-
-def check_unused(scope: Scope, ident: ast.Ident, env: Env) -> None:
-    """Report a local name that hides something. `_` may be repeated."""
-    name = ident.text
-    if name == "_":
-        return
-    if not is_taken(scope, ident, env) or name in scope.forgiven or is_in_prelude(ident):
-        return
-    if name in env.names or name not in scope.declared or _is_alike(scope, name, ident):
-        scope.problems.add(
-            "D203",
-            ident.span,
-            f"`{name}` shadows an existing name",
-            help="choose another name",
-        )
+    if is_value(scope, ident.text, env):  # it may have the name of a built-in type
+        return None
+    return types.lookup(scope, ident.text, ident.span)

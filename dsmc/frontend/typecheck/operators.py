@@ -18,7 +18,6 @@ from dsmc.frontend.typecheck.conversion import (
     poisoned,
     suggest_option,
 )
-from dsmc.frontend.typecheck.expansion.renaming import UndecidedName
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.sharing import evaluate_first, share
 from dsmc.ir import expr as x
@@ -182,9 +181,6 @@ def binary(scope: Scope, e: ast.Binary, env: Env) -> x.Expr:
     if isinstance(e.left, _NEEDS_HINT) and not isinstance(e.right, _LITERAL):
         right = expressions.infer(scope, e.right, env)
         left = expressions.infer(scope, e.left, env, right.type)
-        is_undecided = isinstance(e.right, ast.Name) and isinstance(e.right.ident, UndecidedName)
-        if is_undecided and e.op in ("==", "!=") and join(left.type, right.type) is None:
-            right = expressions.infer(scope, e.right, env, left.type)  # it may be an enum member
     else:
         left = expressions.infer(scope, e.left, env)
         right = expressions.infer(scope, e.right, env, left.type)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, names, partial_maps, variables
+from dsmc.frontend.typecheck import expressions, partial_maps, variables
 from dsmc.frontend.typecheck.candidates import list_assignable
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.elsewhere import a_value
@@ -39,7 +39,6 @@ def resolve(scope: Scope, target: ast.Expr, env: Env) -> x.Expr | None:
 
 
 def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
-    ident = names.decide(scope, ident, env)
     if ident.text in env.mutable:
         return replace(env.names[ident.text]).at(ident.span)
     if ident.text in env.names:
@@ -50,8 +49,7 @@ def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
             help="declare a mutable local with `var name = …`",
         )
         return None
-    is_member = env.role is not None and variables.of_role(scope, env.role, ident.text) is not None
-    if is_member and scope.sees_member(ident.text, env):
+    if env.role is not None and variables.of_role(scope, env.role, ident.text) is not None:
         return _of_own_node(scope, ident, env)
     declared = scope.declared.get(ident.text)
     match declared.node if declared else None:

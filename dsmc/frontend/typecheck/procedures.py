@@ -12,7 +12,6 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
     expressions,
-    patterns,
     results,
     statements,
     traffic,
@@ -20,7 +19,7 @@ from dsmc.frontend.typecheck import (
     variables,
 )
 from dsmc.frontend.typecheck.conversion import convert
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope, TopLevelCode
+from dsmc.frontend.typecheck.scope import Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -33,14 +32,11 @@ if TYPE_CHECKING:
 
 def find(scope: Scope, name: str, env: Env) -> ast.Procedure | None:
     """The procedure of a name that can be called here."""
-    declared = scope.declared.get(name)
-    procedure = declared.node if declared and isinstance(declared.node, ast.Procedure) else None
-    member = scope.role_members.get(env.role.name, {}).get(name) if env.role else None
-    if member is None:
-        return procedure
-    if isinstance(member.node, ast.Function) and procedure and not procedure.result:
-        return procedure  # only a statement can call it, and only an expression the function
-    return member.node if isinstance(member.node, ast.Procedure) else None
+    members = scope.role_members.get(env.role.name, {}) if env.role else {}
+    for found in (members.get(name), scope.declared.get(name)):
+        if found and isinstance(found.node, ast.Procedure):
+            return found.node
+    return None
 
 
 def known(scope: Scope, env: Env) -> list[str]:
@@ -69,7 +65,7 @@ def call(
         return ()
     written = [(argument, frame.env) for argument in calls.positional(scope, arguments)]
     left_out = [p.default for p in node.parameters[len(written) :] if p.default is not None]
-    written += [(value, _enter(scope, node, frame.env.left_out)) for value in left_out]
+    written += [(value, frame.env.left_out) for value in left_out]
     if len(written) != len(node.parameters):
         wanted = len(node.parameters)
         parameters = ", ".join(p.name.span.text for p in node.parameters)
@@ -90,13 +86,6 @@ def call(
     if frame.sender is not None:
         args = (*args, convert(scope, frame.sender, scope.node_type(), span))
     return (s.CallProc(name, args),)
-
-
-def _enter(scope: Scope, node: ast.Procedure, env: Env) -> Env:
-    """Return the environment for the code of a procedure, which may be declared outside the roles."""
-    is_top_level = find(scope, node.name.text, replace(env, role=None)) is node
-    code = TopLevelCode(node.span.source, is_imported_procedure="." in node.name.text)
-    return replace(env, top_level=code if is_top_level else None)
 
 
 def _instance(scope: Scope, node: ast.Procedure, frame: Frame, span: Span) -> str | None:
@@ -123,8 +112,6 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
             names["self"] = x.Local("self", role)
         for p in node.parameters:
             unique, of = scope.fresh(p.name.text), types.resolve(scope, p.type)
-            if node.is_handler:
-                _check_parameter(scope, p.name, of, Env(names, Mode.CODE, role), node.body)
             names[p.name.text] = x.Local(unique, of)
             parameters.append((unique, of))
         result = node.result and x.Local(RESULT, types.resolve(scope, node.result))
@@ -133,7 +120,7 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
             scope.problems.add(
                 "D520", node.name.span, message, help="end every path with `return …`"
             )
-        env = _enter(scope, node, Env(names, Mode.CODE, role))
+        env = Env(names, Mode.CODE, role)
         inner = replace(frame, env=env, loops=0, procedure=True, result=result)
         if frame.sender is not None:
             parameters.append((scope.fresh("sender"), scope.node_type()))
@@ -147,15 +134,6 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
     return Proc(name, tuple(parameters), body, of, *traits, node.is_hook, *names_in_spec).at(
         node.span
     )
-
-
-def _check_parameter(scope: Scope, name: ast.Ident, of: t.Type, env: Env, body: ast.Block) -> None:
-    """The handler of a callback takes every call, so its pattern cannot compare."""
-    if patterns.is_compared(scope, name, of, env, patterns.Place.PARAMETER, [body]):
-        help = "choose another name, and test the value with `if`"
-        scope.problems.add(
-            "D203", name.span, f"`{name.span.text}` shadows an existing name", help=help
-        )
 
 
 def changes_ghosts_only(
@@ -179,8 +157,7 @@ def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[st
             called = find(scope, ident.text, env)
             if called is None or ident.text in within:
                 return False
-            inner = _enter(scope, called, env)
-            return changes_ghosts_only(scope, called.body, inner, (*within, ident.text))
+            return changes_ghosts_only(scope, called.body, env, (*within, ident.text))
         case ast.Assign(target):
             return _names_ghost(scope, target, env)
         case ast.IfStatement(_, then, orelse):
@@ -203,7 +180,7 @@ def _names_ghost(scope: Scope, target: ast.Expr, env: Env) -> bool:
     text = name.text if isinstance(name, ast.Ident) else name
     if env.role is not None and isinstance(text, str):
         own = variables.of_role(scope, env.role, text)
-        if own is not None and (isinstance(target, ast.Member) or scope.sees_member(text, env)):
+        if own is not None:
             return own.storage.value == "ghost"
     declared = scope.declared.get(text) if isinstance(text, str) else None
     return (

@@ -35,7 +35,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.declare import declare
 from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances, list_uses
 from dsmc.frontend.typecheck.expansion.argument_errors import AttributedProblems, move_to_uses
-from dsmc.frontend.typecheck.expansion.renaming import DatabaseName
+from dsmc.frontend.typecheck.expansion.markers import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.never_stuck import check_modifiers
 from dsmc.frontend.typecheck.protocol import Items, declared_as
@@ -60,9 +60,7 @@ class Checked(Frozen):
     constants: tuple[tuple[str, x.Lit], ...] = ()
     #: What component instances assume, each with its name.
     assumptions: tuple[tuple[str, str], ...] = ()
-    #: The place of each name in a pattern, and whether it compares rather than binds.
-    compares: tuple[tuple[Span, bool], ...] = ()
-    #: The warnings about names in patterns that could be meant either way.
+    #: The doubts about patterns and notation that could be meant either way.
     ambiguities: tuple[Diagnostic, ...] = ()
     #: The place of each use of a constant, with the constant's qualified name.
     constant_uses: tuple[tuple[Span, str], ...] = ()
@@ -96,13 +94,12 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         return Checked(None, problems.sorted())
     found = annotate(move_to_uses(problems, list_uses(files), scope.constants), files)
     values = tuple(scope.constants.items())
-    compares = tuple(scope.compares.items())
     if found:
-        return Checked(None, found, compares=compares)
+        return Checked(None, found)
     ambiguities = tuple(scope.ambiguities)
     uses = tuple(scope.constant_uses)
     corrected = frozenset(scope.corrected)
-    return Checked(program, (), values, assumed, compares, ambiguities, uses, corrected)
+    return Checked(program, (), values, assumed, ambiguities, uses, corrected)
 
 
 def scope_of(
@@ -155,7 +152,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     """Check the declarations of `scope_of`. The program is valid only if no problem is reported."""
     protocol.roles(scope, items)
     network, delay = protocol.network(scope, items, instance)
-    messages = protocol.messages(scope, items, network, delay, instance.network)
+    messages = protocol.messages(scope, items, network, delay)
     misconfigured.declare(scope, _faults(items, instance))
     scope.mutated = faults.list_mutated(_faults(items, instance))
     _everything_named(scope, items)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
@@ -16,7 +16,6 @@ from dsmc.frontend.typecheck import (
     patterns,
     roles,
     temporal,
-    traffic,
     types,
 )
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope, locate_name
@@ -26,7 +25,7 @@ from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
-from dsmc.ir.names import SELF, split_qualified
+from dsmc.ir.names import SELF
 from dsmc.ir.selections import PartialValue
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
@@ -87,8 +86,8 @@ def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | Non
 
 def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
     """`forall x in S where w: p leads to q` means `w and p leads to q` for each x, if q mentions x."""
-    span, binders, mentioned = trigger.span, list[ast.Binder](), _free_names(goal)
-    while _list_outer_names(trigger) & mentioned:
+    span, binders = trigger.span, list[ast.Binder]()
+    while _reaches_goal(trigger):
         assert isinstance(trigger, ast.Quantified)
         binders += trigger.binders
         trigger = trigger.body
@@ -102,21 +101,12 @@ def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
     return temporal.formula(scope, ast.Quantified("forall", unfiltered, always).at(span), PROPERTY)
 
 
-def _list_outer_names(written: ast.Expr) -> set[str]:
-    """Return the names of the `forall`s with which an expression begins."""
-    if isinstance(written, ast.Quantified) and written.word == "forall":
-        return _names(written.binders) | _list_outer_names(written.body)
-    return set()
-
-
-def _names(binders: Iterable[ast.Binder]) -> set[str]:
-    return {name.text for binder in binders for name in binder.names}
-
-
-def _free_names(written: ast.Expr) -> set[str]:
-    parts = list(traffic.inside(written))
-    used = {part.ident.text for part in parts if isinstance(part, ast.Name)}
-    return used - _names(part for part in parts if isinstance(part, ast.Binder))
+def _reaches_goal(trigger: ast.Expr) -> bool:
+    """Does the goal use a name of the `forall`s with which the trigger begins?"""
+    if not (isinstance(trigger, ast.Quantified) and trigger.word == "forall"):
+        return False
+    names = (name for binder in trigger.binders for name in binder.names)
+    return any(map(patterns.list_read_names, names)) or _reaches_goal(trigger.body)
 
 
 def _now(scope: Scope, written: ast.Expr, what: str, env: Env = PROPERTY) -> Formula:
@@ -148,8 +138,7 @@ def _formula(scope: Scope, node: ast.Formula, env: Env, doc: str) -> y.Property:
 def _fires(scope: Scope, name: str, dotted: ast.Dotted, doc: str) -> y.Property | None:
     wanted = ".".join(part.text for part in dotted.items)
     known = action_names(scope)
-    imported = name[: name.rfind(".") + 1]  # an imported property sees only the imported roles
-    owned = (f"{role}.{wanted}" for role in scope.role_members if role.startswith(imported))
+    owned = (f"{role}.{wanted}" for role in scope.role_members)
     found = tuple(full for full in (wanted, *owned) if full in known)
     if not found:
         scope.unknown(
@@ -257,16 +246,12 @@ def _takes_action(
         table = scope.role_members.get(role, {})
     name = last.text if isinstance(last, ast.Ident) else ""
     if not role and name not in table and (hosts := _list_hosts(scope, name)):
-        imports = {split_qualified(host)[0] for host in hosts}
-        if len(imports) > 1:
-            message = f"several imports have a step `{name}`"
-            help = f"name one of its nodes, as in `{hosts[0]}.1.{name}`"
-            scope.problems.add("D202", path.span, message, help=help)
         table = scope.role_members[hosts[0]]
     declared = table.get(name)
     match declared.node if declared else None:
         case ast.Action(binders=binders) | ast.Timeout(binders=binders):
-            params = {i.text: scope.parameter_types.get(id(i)) for b in binders for i in b.names}
+            types = scope.parameter_types
+            params = {i.text: types.get((id(b), i.text)) for b in binders for i in b.names}
         case _ if role and name == "start" and _has_on_start(scope, role):
             name, params = "on start", {}
         case _:

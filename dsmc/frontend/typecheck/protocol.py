@@ -11,7 +11,7 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import assumptions, constants, traffic, types
-from dsmc.frontend.typecheck.expansion.networks import UNORDERED, get_imported_network
+from dsmc.frontend.typecheck.expansion.networks import UNORDERED
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import types as t
@@ -73,9 +73,9 @@ def _check_network(scope: Scope, chosen: ast.Network) -> tuple[NetworkKind, int]
 
 
 def messages(
-    scope: Scope, items: Items, network: NetworkKind, delay: int, chosen: ast.Network | None = None
+    scope: Scope, items: Items, network: NetworkKind, delay: int
 ) -> tuple[MessageDecl, ...]:
-    """The messages, and who sends and takes them. `chosen` is the network of the model."""
+    """The messages, and who sends and takes them."""
     nodes = [node for node, _ in declared_as(items, ast.Message)]
     senders = traffic.Senders([item for item, _ in items], scope.overrides)
     sent = {node.name.text: senders.find_sent(node) for node, _ in declared_as(items, ast.Role)}
@@ -88,10 +88,9 @@ def messages(
         scope.sending_roles[name], scope.senders[name] = sending, _ends(scope, sending)
         scope.receivers[name] = _ends(scope, [r for r in scope.roles if name in handled[r.name]])
     scope.messages = tuple(_kind(scope, node) for node in nodes)
-    imported = (get_imported_network(node, chosen) for node in nodes)
     return tuple(
-        _message(scope, node, kind, *(_check_network(scope, own) if own else (network, delay)))
-        for node, kind, own in zip(nodes, scope.messages, imported, strict=True)
+        _message(scope, node, kind, network, delay)
+        for node, kind in zip(nodes, scope.messages, strict=True)
     )
 
 

@@ -49,8 +49,8 @@ def check_refinements(
     """Yield the placeholder of each property (see `Abstraction`) that has no error."""
     specs: dict[str, _AbstractSpec] = {}
     for node, parsed in declared:
-        homes = parsed.files if isinstance(parsed, Expanded) else (parsed,)
-        home = next(file for file in homes if file.source is node.span.source)
+        assert isinstance(parsed, Expanded)
+        home = next(file for file in parsed.files if file.source is node.span.source)
         files = dict(home.refined).get(node.path.text)
         if files is None or any(isinstance(item, ast.Broken) for item in node.items):
             continue  # already reported
@@ -108,8 +108,6 @@ class _Refines:
         self._spec = spec
         self._earlier_errors = len(scope.problems)
         self._abstract, self._items = spec.declare({})
-        #: In a file that is imported under a name, this qualifies the concrete names.
-        self._prefix = node.name.text[: node.name.text.rfind(".") + 1]
         #: The concrete type for each role of the abstract spec that has one.
         self._roles: dict[t.Role, t.Type] = {}
 
@@ -212,7 +210,7 @@ class _Refines:
                 values[name] = _UNSET
             elif isinstance(line, ast.Const) and line.value is not None:
                 values[name] = self._evaluate(line.value)
-            elif twin := scope.constants.get(self._prefix + name):
+            elif twin := scope.constants.get(name):
                 values[name] = _export(twin, self._node.name.span)
             elif isinstance(declared, ast.Const) and declared.value is None:
                 message = f"the constant `{name}` of `{self._node.path.text}` has no value"
@@ -227,7 +225,7 @@ class _Refines:
         """Does an abstract thread count have the line `none`, or no line and a value in neither spec?"""
         if isinstance(line, ast.Const) and line.value is not None:
             return line.value == ast.Nothing()
-        name = self._prefix + count.name.text
+        name = count.name.text
         twin = self._scope.declared.get(name)
         if twin is None or not isinstance(twin.node, ThreadCount):
             return False
@@ -252,7 +250,7 @@ class _Refines:
         for name in known:
             line = given.get(name)
             declared = self._abstract.declared[name].node
-            twin = self._scope.types.get(self._prefix + name)
+            twin = self._scope.types.get(name)
             if isinstance(line, ast.TypeAlias_):
                 self._bind_type(declared, name, types.resolve(self._scope, line.type), line)
             elif twin and not isinstance(declared, ast.TypeAlias_):
@@ -355,7 +353,7 @@ class _Refines:
     def _find_twin(self, variable: y.Variable) -> y.Variable | None:
         """Return the concrete variable that has the name of an abstract one, if there is any."""
         if variable.owner is None:
-            name = self._prefix + variable.name
+            name = variable.name
             declared = self._scope.declared.get(name)
             is_variable = declared is not None and isinstance(declared.node, ast.Variable)
             return variables.shared(self._scope, name) if is_variable else None

@@ -17,11 +17,9 @@ from dsmc.ir.protocol import CallInstance
 
 def list_call_instances(expanded: Parsed, constants: Mapping[str, Lit]) -> tuple[CallInstance, ...]:
     """Return the instances of `RemoteCall` in a spec whose components are expanded."""
-    member_prefixes: dict[str, list[str]] = {}
-    for used in list_uses([expanded]):
-        if used.component.span.source.name == REMOTE_CALL.source_name:
-            member_prefixes.setdefault(used.prefix, []).append(used.member_prefix)
-    if not member_prefixes:
+    uses = list_uses([expanded])
+    calls = [used for used in uses if used.component.span.source.name == REMOTE_CALL.source_name]
+    if not calls:
         return ()
 
     assert isinstance(expanded, Expanded)
@@ -30,12 +28,11 @@ def list_call_instances(expanded: Parsed, constants: Mapping[str, Lit]) -> tuple
     written = {_read_name(node) for item in code for node in inside(item)}
 
     instances = []
-    for prefix, members in member_prefixes.items():
+    for prefix in (used.prefix for used in calls):
         name = prefix.removesuffix(".")
         timeout = constants.get(f"{prefix}TIMEOUT")
         instance = CallInstance(
             name=name,
-            member_prefixes=tuple(members),
             is_endless=constants.get(f"{prefix}ENDLESS") == TRUE,
             is_timed=bool(timeout and timeout.value),
             # Code that has the type `message` could pick any message and send it.

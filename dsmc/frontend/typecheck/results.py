@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, functions, procedures, traffic, types
+from dsmc.frontend.typecheck import expressions, procedures, traffic, types
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -52,19 +52,11 @@ def _get_eager_fields(kind: type) -> tuple[str, ...]:
 def find_callee(scope: Scope, node: Node, env: Env) -> ast.Procedure | None:
     """The procedure that a node calls, if it returns a value."""
     match node:
-        case ast.Call(ast.Name(ident), arguments):
+        case ast.Call(ast.Name(ident)):
             callee = procedures.find(scope, ident.text, env)
-            if callee and callee.result and not _gives_way(scope, ident.text, len(arguments), env):
+            if callee and callee.result:
                 return callee
     return None
-
-
-def _gives_way(scope: Scope, name: str, count: int, env: Env) -> bool:
-    """Does a role's procedure give way to a top-level function, because top-level code makes the call?"""
-    if env.role is None or name not in scope.role_members.get(env.role.name, {}):
-        return False
-    has_rival = any(functions.takes(rival, count) for rival in scope.functions_named.get(name, ()))
-    return has_rival and not scope.sees_member(name, env)
 
 
 class CallHoister:

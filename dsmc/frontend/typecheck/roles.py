@@ -15,7 +15,6 @@ from dsmc.frontend.typecheck import (
     constants,
     expressions,
     messages,
-    names,
     on_commit,
     statements,
     variables,
@@ -213,7 +212,7 @@ def parameters(
 ) -> tuple[tuple[Param, ...], Env]:
     """The parameters of an action or a law."""
     bound, inner = binding.bind(scope, binders, None, env, allows_wide=True)
-    declared = (id(ident) for binder in binders for ident in binder.names)
+    declared = ((id(binder), ident.text) for binder in binders for ident in binder.names)
     scope.parameter_types.update(zip(declared, (b.type for b in bound), strict=False))
     return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner
 
@@ -225,7 +224,6 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
     spend(count)  # lowering makes a value for each thread
     thread = scope.fresh("thread" if isinstance(member, Task) else name or "thread")
     if member.name is not None and not isinstance(member, Task):
-        names.check_unused(scope, member.name, env)
         env = env.bind(name, x.Local(thread, t.Int(0, count - 1)))
     which = _thread(x.Local(thread, t.Int(0, count - 1)), before, count)
     frame = Frame(env.bind(THREAD, which), Style.PROCESS, thread=which)

@@ -32,11 +32,6 @@ def operation(
 
 
 def _bound(scope: Scope, env: Env, ident: ast.Ident, of: Type) -> Env:
-    if ident.text in env.names:
-        scope.problems.add(
-            "D203", ident.span, f"`{ident.text}` shadows an existing name",
-            help="choose another name",
-        )  # fmt: skip
     return env.bind(ident.text, x.Local(scope.fresh(ident.text), of))
 
 

@@ -1,4 +1,4 @@
-"""What names stand for.
+"""The declarations of a spec by their unique names, and what has been checked of them.
 
 Declarations are looked up on demand, so their order in the file does not matter; what is declared
 by itself is found by a mark on those being looked up.
@@ -12,10 +12,8 @@ from contextlib import contextmanager
 
 from dsmc.base.diagnostics import Diagnostic, Note, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, Node, replace
-from dsmc.base.source import NOWHERE, Source, Span
-from dsmc.frontend.prelude.library import is_library, is_prelude
+from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
@@ -40,31 +38,10 @@ class Corrected(enum.Enum):
     """A construct that earlier releases misread, and that leaves no trace in the checked program."""
 
     INDEXED_SET = enum.auto()
-    CAPTURED_NAME = enum.auto()
     NARROWED_VARIABLE = enum.auto()
     SKIPPED_OPERAND = enum.auto()
     QUORUM_OF_NODES = enum.auto()
     ABSTRACT_COMPONENT = enum.auto()
-
-
-class Reading(enum.Enum):
-    """What code outside the roles means by a name that is also a member's. The values are the warnings."""
-
-    TOP_LEVEL = "a top-level procedure or default prefers the top-level `{}` to this one"
-    ASSIGNED_MEMBER = (
-        "top-level procedures prefer this `{}` to the constant, because one assigns to it"
-    )
-    MEMBER_OF_SAME_FILE = (
-        "the top-level code of this file prefers this `{}` to that of another file"
-    )
-
-
-class TopLevelCode(Frozen):
-    """A procedure or a default that is declared outside the roles, and runs in the role that uses it."""
-
-    file: Source
-    #: Whether it is a procedure of a named import. The importer's names are no rivals there.
-    is_imported_procedure: bool = False
 
 
 class Env(Frozen):
@@ -80,10 +57,6 @@ class Env(Frozen):
     mutable: frozenset[str] = frozenset()
     #: For each enclosing quorum with `as`, innermost first: its bag's type, and a hint on the elements.
     quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
-    #: Set if the code is declared outside the roles and only runs in `role`.
-    top_level: TopLevelCode | None = None
-    #: Whether it is the default of a parameter or a field.
-    is_default: bool = False
 
     def bind(self, name: str, value: x.Expr) -> Env:
         """The environment with one more local name."""
@@ -100,7 +73,7 @@ class Env(Frozen):
         the names here.
         """
         names = {"self": self.me} if self.me is not None else {}
-        return replace(self, names=names, is_default=True)
+        return replace(self, names=names)
 
 
 CONSTANT = Env({}, Mode.CONSTANT)
@@ -109,7 +82,7 @@ CONSTANT = Env({}, Mode.CONSTANT)
 BUILT_IN = ("Node", "mutex", "rwlock")
 #: Declarations whose names no type can be taken for: nothing in a spec speaks of them.
 _PROPERTIES = (
-    ast.Formula, ast.Law, ast.LeadsTo, ast.Witness, ast.WitnessAction, ast.Scenario, ast.Refines,
+    ast.Formula, ast.Law, ast.LeadsTo, ast.Witness, ast.WitnessAction, ast.Refines,
 )  # fmt: skip
 
 
@@ -163,13 +136,16 @@ class Scope:
         self.mutated: frozenset[str] = frozenset()
         #: The `shared on` of components, by fault and instance.
         self.fault_handlers: dict[tuple[str, str], ast.FaultHandler] = {}
+        #: The names of the scenarios, which no code refers to.
+        self.scenarios: set[str] = set()
         self.events: dict[str, EventDecl] = {}
         self.roles: tuple[t.Role, ...] = ()
         self.generics: dict[str, Type | int] = {}  # the type parameters of what is being checked
         self.functions_named: dict[str, list[ast.Function]] = {}
         self.labels: dict[str, frozenset[str]] = {}  # of the processes of a role
         self.label_tests: set[LabelTest] = set()
-        self.parameter_types: dict[int, Type] = {}  # by `id`: instances share their spans
+        #: By the `id` of the binder and the name, because instances share their spans.
+        self.parameter_types: dict[tuple[int, str], Type] = {}
         self.all_labels: list[str] = []
         self.threads = 1  # the most threads that a node has
         self.senders: dict[str, t.Role | t.NodeId] = {}  # of a kind of message
@@ -183,9 +159,7 @@ class Scope:
         self.objects: dict[tuple[str, tuple[Type | int, ...]], History | None] = {}  # declared ones
         self.misconfigured: dict[str, Type] = {}  # constant -> type of all values it may take
         self.looking: set[str] = set()  # the functions that look at the state
-        #: For each name in a pattern: whether it compares rather than binds.
-        self.compares: dict[Span, bool] = {}
-        #: The warnings about names and notation that could be meant either way.
+        #: The doubts about patterns and notation that could be meant either way.
         self.ambiguities: list[Diagnostic] = []
         #: The constructs of this spec to which earlier releases gave a wrong meaning.
         self.corrected: set[Corrected] = set()
@@ -202,13 +176,13 @@ class Scope:
             self.problems.add("D202", name.span, message, help="choose another name")
         earlier = table.get(name.text)
         if earlier is not None:
-            self.problems.add(
-                "D202",
-                name.span,
-                f"`{name.text}` is declared twice",
-                notes=(Note(locate_name(earlier.node), "first declared here"),),
-                help="rename one of them",
-            )
+            # The resolver cannot know that one role gets both `role` blocks of a component.
+            if split_qualified(name.text)[1] not in self.forgiven:
+                notes = (Note(locate_name(earlier.node), "first declared here"),)
+                message = f"`{name.text}` is declared twice"
+                self.problems.add(
+                    "D202", name.span, message, notes=notes, help="rename one of them"
+                )
             return False
         table[name.text] = Declared(node, role)
         return True
@@ -246,72 +220,6 @@ class Scope:
             yield
 
     # ------------------------------------------------------------ looking up
-
-    def sees_member(self, name: str, env: Env, rival_name: str = "") -> bool:
-        """Return whether a bare name may mean a member of the role in which code runs.
-
-        Code that is declared outside the roles prefers a top-level name, unless the code and the member
-        share a file that does not declare it, or the procedures of its file assign to a constant's name.
-        `rival_name` is that top-level name, if expansion changed it.
-        """
-        rival_name = rival_name or name
-        member = self.role_members.get(env.role.name, {}).get(name) if env.role else None
-        if member is None or env.top_level is None:
-            return member is not None
-        if belongs_to_importer(rival_name, env):
-            return True
-
-        rivals: list[Node] = []
-        declared = self.declared.get(rival_name)
-        is_variable = isinstance(member.node, ast.Variable | ast.Clock)
-        if isinstance(member.node, ast.Function | ast.Procedure):
-            functions = self.functions_named.get(name, ())
-            rivals += (function for function in functions if not is_prelude(function.span.source))
-        elif is_variable and declared and isinstance(declared.node, ast.Const | ast.Variable):
-            rivals.append(declared.node)
-
-        file = env.top_level.file
-        homes = [rival.span.source for rival in rivals]
-        if member.node.span.source is file and file not in homes:
-            if all(map(is_library, homes)):
-                return True
-            reading = Reading.MEMBER_OF_SAME_FILE
-        elif not rivals:
-            return True
-        else:
-            may_give_way = isinstance(rivals[0], ast.Const) and not env.is_default
-            is_assigned = may_give_way and self._is_assigned(rival_name, file)
-            reading = Reading.ASSIGNED_MEMBER if is_assigned else Reading.TOP_LEVEL
-
-        if reading is Reading.TOP_LEVEL:
-            self.corrected.add(Corrected.CAPTURED_NAME)
-        if not isinstance(member.node, ast.Function):  # there, the arguments of the call decide
-            self.warn_of_namesake(name, member.node, env, reading)
-        return reading is not Reading.TOP_LEVEL
-
-    def warn_of_namesake(self, name: str, member: Node, env: Env, reading: Reading) -> None:
-        """Warn that a name in code outside the roles could mean both this member and a top-level one."""
-        if env.top_level is None or is_library(env.top_level.file):
-            return
-        _, plain_name = split_qualified(written(name))
-        message = reading.value.format(plain_name)
-        help = "rename one of them"
-        if reading is not Reading.ASSIGNED_MEMBER:
-            help += ", or write `self.` before the name where you mean the role's"
-        self.ambiguities.append(Diagnostic("D894", message, member.span, help=help))
-
-    def _is_assigned(self, name: str, file: Source) -> bool:
-        """Does a top-level procedure of the file assign to the name, as it cannot to a constant?"""
-        declarations = (declared.node for declared in self.declared.values())
-        procedures = (node for node in declarations if isinstance(node, ast.Procedure))
-        nodes = (node for own in procedures if own.span.source is file for node in inside(own))
-        for node in nodes:
-            variable = _find_target(node)
-            while isinstance(variable, ast.Member | ast.Index):
-                variable = variable.of
-            if isinstance(variable, ast.Name) and variable.ident.text == name:
-                return True
-        return False
 
     def node_type(self) -> t.NodeId:
         """`Node`"""
@@ -365,11 +273,11 @@ class Scope:
 
         Of `few` names all are said if none is near, and no help is given.
         """
-        _, member = split_qualified(name)
+        _, member = split_qualified(written(name))
         if member in self.forgiven:
             return
         candidates = [one for one in known if self._may_suggest(one, span)]
-        if written(name) != name:  # expansion hid another declaration from it
+        if written(name) != name:  # it has a namesake that the code cannot see
             name = written(name)
             help = f"the user's `{name}` is not visible here; pass it as a constant or a parameter"
         owners = [f"`{role}`" for role, members in self.role_members.items() if name in members]
@@ -393,19 +301,6 @@ class Scope:
             help=help,
             notes=notes,
         )
-
-
-def belongs_to_importer(name: str, env: Env) -> bool:
-    """Is the code a procedure of a named import, to which a top-level name without a prefix is foreign?"""
-    return env.top_level is not None and env.top_level.is_imported_procedure and "." not in name
-
-
-def _find_target(statement: Node) -> ast.Expr | None:
-    """Return what an assignment changes, or an update such as `clock.tick()`."""
-    match statement:
-        case ast.Assign(target) | ast.CallStatement(ast.Call(ast.Member(target))):
-            return target
-    return None
 
 
 def locate_name(node: Node) -> Span:

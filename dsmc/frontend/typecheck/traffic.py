@@ -119,7 +119,7 @@ def _get_name(node: Node) -> str:
     """The name of the value, type or method that a node refers to; empty if there is none."""
     match node:
         case ast.Name(ident) | ast.TypeName(ident) | ast.Call(ast.Member(_, ident)):
-            return ident.text
+            return written(ident.text)  # a function may have a suffix where it is called
         case ast.GenericType(name):
             return name
     return ""
@@ -135,7 +135,7 @@ def kind_of(message: ast.Expr) -> str:
 
 
 def is_capitalised(name: str) -> bool:
-    """Does the name begin with a capital, after the import or instance that qualifies it?"""
+    """Does the name begin with a capital, after the instance that qualifies it?"""
     return name.rpartition(".")[2][:1].isupper()
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, procedures
-from dsmc.frontend.typecheck.expansion.renaming import TransactionCall
+from dsmc.frontend.typecheck.expansion.markers import TransactionCall
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -9,7 +9,6 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.comparisons import find_comparisons
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.threads import add_callers
 from dsmc.frontend.typecheck.ineffective import find_ineffective
@@ -40,7 +39,6 @@ def warnings_of(
         *_untaken(sent, handled),
         *_unsent(sent, handled),
         *_uncalled(items),
-        *find_comparisons(items, dict(checked.compares)),
         *checked.ambiguities,
         *find_ineffective(files, items, instance),
         *_find_stray_processes(items),

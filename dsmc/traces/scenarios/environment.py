@@ -18,7 +18,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote_qualified
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion import list_items
-from dsmc.frontend.typecheck.expansion.networks import UNORDERED, get_imported_network
+from dsmc.frontend.typecheck.expansion.networks import UNORDERED
 from dsmc.frontend.typecheck.ineffective import depends_on_network
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.traffic import inside
@@ -80,8 +80,6 @@ def _write_network(job: Job, items: list[ast.Declaration]) -> list[str]:
     if job.instance.network:
         return [job.instance.network.span.text]
     messages = [item for item in items if isinstance(item, ast.Message)]
-    if any(get_imported_network(message, None) for message in messages):
-        return []  # the network of a model would replace those of the imports too
     declared = [item for item in items if isinstance(item, ast.Network)]
     network = declared[-1] if declared else UNORDERED
     if not any(depends_on_network(message, network) for message in messages):

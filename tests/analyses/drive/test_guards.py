@@ -14,7 +14,7 @@ role Writer {
   var is_open: bool = true
   action write when is_open and round < 2 { round += 1; send Write(round) to Disk }
   action close when is_open { is_open := false }
-  on Ack(round) { emit done(round) }
+  on Ack(self.round) { emit done(round) }
 }
 role Disk { on Write(n) { reply Ack(n) } }"""
 CODE = """

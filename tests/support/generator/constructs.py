@@ -220,7 +220,7 @@ def add_component(draft):
     add_member(
         draft, f"on {name}.take(X) {{ @int := X }}", f"on {name}.take {{ $step }}", role=receiver
     )
-    _insert_statement(draft, site, Code(draft, sender, site.names).expand(f"{name}.put($int)"))
+    _insert_statement(draft, site, Code(draft, sender, site.names).expand(f"{name}.give($int)"))
     sender.observations += [f"p.{name}.{'inner.' * (of == 'Wrapped')}used"]
     draft.relevant_faults += ["lose", "restart"]
 

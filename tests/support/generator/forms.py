@@ -58,7 +58,7 @@ DEFINITIONS = {
     "TABLE": "const TABLE: seq<0..2, 2> = [2, 1]",
     "flipped": "fun flipped(k: 0..2, top: 0..2 = 2): 0..2 = max(0, top - k)",
     "clipped": "const TOP = 1\nfun topped(k: 0..2, top: 0..2 = TOP): 0..2 = min(k, top)\n"
-    "fun clipped<TOP>(k: 0..TOP): 0..2 = topped(k)",
+    "fun clipped<MOST>(k: 0..MOST): 0..2 = topped(k)",
     "halved": "fun halved(k: 0..2): 0..2 = 2 div k",
     "parity": "fun parity(k: 0..2): 0..1 = if k == 0 then 0 else 1 - parity(k - 1)",
     "successor": "proc successor(k: 0..2): 0..2 { if k == 2 { return 0 }; return k + 1 }",
@@ -114,7 +114,7 @@ EXPRESSIONS = {
         "(match @option { some(X) => X, none => $int })",
         "(match @enum { put(X) => X, else => 2 })",
         "(match some(@enum) { some(noop) => $int, some(put(_)) | none => 2 })",
-        "(match (@option, @enum) { (some(X), put(X)) | (none, put(X)) => X, else => $int })",
+        "(match (@option, @enum) { (some(X), put(== X)) | (none, put(X)) => X, else => $int })",
         "min(2, count(X for X in @set if X > 0))",
         "min(2, sum(X for X in @bag))",
         "@seq.len",
@@ -299,7 +299,7 @@ COMPONENTS = """component Link<From, To, Item> {
   message Carry(v: Item)
   role From {
     stable used: bool = false
-    proc put(v: Item) {
+    proc give(v: Item) {
       if not used { used := true; for n in 1..COPIES { broadcast Carry(v) to To } }
     }
   }
@@ -311,7 +311,7 @@ COMPONENTS = """component Link<From, To, Item> {
 component Wrapped<From, To, Item> {
   const COPIES = 2
   use inner: Link<From, To, Item> { const COPIES = COPIES }
-  role From { proc put(v: Item) { inner.put(v) } }
+  role From { proc give(v: Item) { inner.give(v) } }
   role To {
     callback take(v: Item) {}
     on inner.take(v) { take(v) }

@@ -6,10 +6,9 @@ import re
 from collections import Counter
 
 from dsmc import Mistakes
-from dsmc.frontend.compile import program_of
 from dsmc.frontend.typecheck.program import check_spec
-from tests.support.laws.law import AGREES, Law, compare_verdicts, differ, skip
-from tests.support.laws.subject import MAX_STATES, list_verdicts
+from tests.support.laws.law import Law, compare_verdicts, differ, skip
+from tests.support.laws.subject import list_verdicts
 from tests.support.meaning import additions, patterns, rewrites
 from tests.support.meaning.outcome import describe_rejection
 
@@ -62,29 +61,6 @@ def keep_verdicts(rewrite, *, may_reject=False):
     return apply
 
 
-def import_by_name(subject, _):
-    """Each named import behaves as the spec does alone. A small spec is imported twice."""
-    library = additions.inline_model(subject.text)
-    if library is None:
-        return
-    alone = subject.report.statistics
-    is_small = alone.complete and alone.states**2 < MAX_STATES
-    names = ["first", "second"] if is_small and additions.is_self_contained(library) else ["first"]
-    report = subject.check(additions.import_under_names(library, names))
-    if len(names) == 2:
-        both = report.statistics.states
-        is_product = both == alone.states**2
-        yield AGREES if is_product else differ("copies interact", f"{alone.states}, then {both}")
-    for name in names:
-        found = {}
-        for prop, verdict in list_verdicts(report).items():
-            found[prop.replace(f"{name}.", "")] = verdict
-            for history in program_of(subject.job).histories:  # it is named if there are several
-                found.setdefault(prop.replace(f"_{name}.{history.name}", ""), verdict)
-        expected = join_assertions(subject.verdicts)
-        yield from compare_verdicts(expected, join_assertions(found), f"in the import `{name}`")
-
-
 LAWS = (
     Law(
         "unused-member",
@@ -109,12 +85,6 @@ LAWS = (
         "An unused variable changes no verdict.",
         keep_verdicts(additions.add_variable),
         rate=0.04,
-    ),
-    Law(
-        "named-import",
-        "A spec that is imported under a name behaves as it does alone.",
-        import_by_name,
-        rate=0.06,
     ),
     Law(
         "order",

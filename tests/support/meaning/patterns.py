@@ -155,7 +155,7 @@ def rewrite_pattern(text, rng):
     if not places:
         return None
     receiver, value = rng.choice(places)
-    written = f"({value.span.text})"
+    written = re.sub(r"(?<=[(,:])\s*==", "", f"({value.span.text})")
     if isinstance(receiver, ast.QuorumHandler | ast.Collect) or re.search(r"\bmutate\b", text):
         return edit_text(text, [replace_node(value, f"(if true then {written} else {written})")])
     end = (receiver.sender or receiver.pattern).span.end
@@ -189,6 +189,9 @@ def _list_values(arguments, visible, constructors):
         match value:
             case _ if find_nodes(value, ast.Alternatives):
                 pass
+            case ast.Compared():
+                if visible.issuperset(name.ident.text for name in find_nodes(value, ast.Name)):
+                    yield value
             case ast.Call(callee) if callee.span.text.rpartition(".")[2] not in constructors:
                 yield value
             case _ if visible.issuperset(name.text for name in list_pattern_names(value)):

@@ -65,7 +65,6 @@ def shrink_failure(trial, way, kind, seconds):
     def find_same(text):
         return next((d for d in find_differences(text, way, trial.seed) if d.kind == kind), None)
 
-    importer = r"(?!#).*" if " as lib" in trial.text else r'import "library.dsm"'
-    inlined = re.sub(rf"(?m)^(#> |{importer})", "", trial.text)
+    inlined = re.sub(r'(?m)^(#> |import "library.dsm")', "", trial.text)
     text, _ = shrink(inlined if find_same(inlined) else trial.text, find_same, seconds)
     return text, find_same(text)

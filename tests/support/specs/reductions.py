@@ -101,7 +101,7 @@ role Client {
   process {
     pick s in Server
     send Request to s
-    receive { Answer from s { done := true } }
+    receive { Answer from == s { done := true } }
     steps += 1
     steps += 1
   }

@@ -536,6 +536,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_components.reads_call_numbers,
     ),
     Correction(
+        "unveiled-name",
+        "a pattern or a call in a top-level procedure took a name for a member of the calling role",
+        spellings.unveils_name,
+    ),
+    Correction(
         "quorum-of-nodes",
         "`quorum of` from a `set<Node>` waited for a majority of all roles",
         spellings.has_quorum_of_nodes,

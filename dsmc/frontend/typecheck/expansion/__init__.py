@@ -1,6 +1,6 @@
-"""Expands named imports and components into ordinary declarations, before type checking.
+"""Expands components into ordinary declarations, after the resolver and before type checking.
 
-Their names are qualified with dots (`a.Replica`, `rb.Data`), which no declaration can write, and all
+The names of their members are qualified with dots (`rb.Data`), which no declaration can write, and all
 syntax keeps its place in the source. Nothing after this knows of imports or components.
 """
 
@@ -9,32 +9,28 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from copy import copy
-from itertools import islice
 from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
 from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_library, is_prelude
+from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion.argument_errors import ComponentUse
+from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.hosts import assign_instances
-from dsmc.frontend.typecheck.expansion.instances import IdleBlock, RoleExpander, set_constants
-from dsmc.frontend.typecheck.expansion.namespaces import PER_NODE, Namespace, Project, kinds
-from dsmc.frontend.typecheck.expansion.networks import (
-    UNORDERED,
-    assign_network,
-    drop_unset_delays,
-    find_network,
-    has_code,
-)
-from dsmc.frontend.typecheck.expansion.precedence import list_overridden
-from dsmc.frontend.typecheck.expansion.renaming import Renamer, UndecidedRenamer
+from dsmc.frontend.typecheck.expansion.instances import IdleBlock, RoleExpander
+from dsmc.frontend.typecheck.expansion.intrinsics import copy_guarantee
+from dsmc.frontend.typecheck.expansion.networks import drop_unset_delays
 from dsmc.frontend.typecheck.expansion.threads import make_threads, restore_thread_counts
+from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
+from dsmc.frontend.typecheck.resolver import resolve, resolve_model
+from dsmc.frontend.typecheck.resolver.errors import explain_clashes
+from dsmc.frontend.typecheck.resolver.namespaces import STATE
+from dsmc.frontend.typecheck.resolver.resolution import Resolution
 from dsmc.ir.expr import Lit
 from dsmc.ir.protocol import ComponentInstance
 
@@ -47,7 +43,7 @@ class Expanded(Parsed):
     #: The places of the instances of standard components that cannot call the user's code.
     closed: frozenset[Span] = frozenset()
     idle_blocks: tuple[IdleBlock, ...] = ()
-    #: See `Project.internals`.
+    #: See `InstanceTree.internals`.
     internals: dict[str, Span] = {}  # noqa: RUF012 - never changed
 
     def doc(self, node: Node) -> str:
@@ -65,7 +61,7 @@ class _Spec(Frozen):
 class _Common(Frozen):
     """The part of an expansion that is the same for all instances."""
 
-    project: Project
+    tree: InstanceTree
     items: tuple[ast.Declaration, ...]
     uses: tuple[ComponentUse, ...]
     closed: frozenset[Span]
@@ -79,50 +75,47 @@ def expand(
     files: tuple[Parsed, ...],
     instance: Instance = Instance(),  # noqa: B008
 ) -> tuple[tuple[Parsed, ...], Instance, tuple[Diagnostic, ...]]:
-    """Return the expanded files and instance, and the errors in the use of imports and components."""
-    written = [item for parsed in files for item in parsed.file.items]
-    if not any(map(_needs_expansion, written)) and not list_overridden(written):
-        return _replace_items(files, make_threads(written, instance)), instance, ()
+    """Return the expanded files and instance, and the errors that keep the type checker from starting.
 
-    # The common part is cached, so this instance's errors go to a copy of its project.
+    The other errors of names are among the `problems` of the result, like syntax errors.
+    """
     common = _expand_common(_intern(files))
-    project = copy(common.project)
-    project.problems = Problems()
-    project.problems.extend(common.project.problems.sorted())
-
-    root = Renamer(project, project.root)
+    tree = common.tree
+    values = (value for _, value in instance.constants)
+    parts = (*values, instance.faults, instance.network, *instance.explore)
+    model = resolve_model(tree.resolution, filter(None, parts))
+    copy = Copier(tree, model).copy
     instance = replace(
         instance,
-        constants=tuple((name, root.rewrite(value)) for name, value in instance.constants),
-        faults=root.rewrite(instance.faults),
-        network=root.rewrite(instance.network),
-        explore=root.rewrite(instance.explore),
+        constants=tuple((name, copy(value)) for name, value in instance.constants),
+        faults=copy(instance.faults),
+        network=copy(instance.network),
+        explore=copy(instance.explore),
     )
     items, instance = restore_thread_counts(list(common.items), instance)
     threaded = make_threads(drop_unset_delays(items, instance), instance)
+
+    of_names = [error for part in (tree.resolution, model) for error in _list_name_errors(part)]
+    reported = (error.span.text for error in of_names if error.code in ("D202", "D203", "D220"))
     expanded = Expanded(
         ast.File(tuple(threaded)),
         files[-1].source,
         {},
-        problems=tuple(problem for parsed in files for problem in parsed.problems),
-        broken_names=frozenset(name for parsed in files for name in parsed.broken_names),
+        problems=(*(problem for parsed in files for problem in parsed.problems), *of_names),
+        broken_names=frozenset(reported).union(*(parsed.broken_names for parsed in files)),
         files=files,
         uses=common.uses,
         closed=common.closed,
         idle_blocks=common.idle_blocks,
-        internals=common.project.internals,
+        internals=tree.internals,
     )
-    return (expanded,), instance, project.problems.sorted()
+    errors = Problems()
+    errors.extend((*tree.problems.sorted(), *model.errors))
+    return (expanded,), instance, errors.sorted()
 
 
-def _replace_items(files: tuple[Parsed, ...], items: Iterable[Any]) -> tuple[Parsed, ...]:
-    """Return the files with new declarations, of which there is one for each old one."""
-    remaining = iter(items)
-    changed = []
-    for parsed in files:
-        own = tuple(islice(remaining, len(parsed.file.items)))
-        changed.append(replace(parsed, file=replace(parsed.file, items=own)))
-    return tuple(changed)
+def _list_name_errors(resolution: Resolution) -> list[Diagnostic]:
+    return [*explain_clashes(resolution), *resolution.bare_members]
 
 
 def _intern(files: tuple[Parsed, ...]) -> _Spec:
@@ -141,25 +134,22 @@ def _intern(files: tuple[Parsed, ...]) -> _Spec:
 
 @cache_on_node
 def _expand_common(spec: _Spec) -> _Common:
-    """Expand the imports and components of a spec, which do not depend on its model."""
-    project = Project(spec.files, Problems())
-    roles = RoleExpander(project)
-    items = _name_properties(_expand_items(project, roles, project.root))
-    items += list(_copy_hidden(items, project.copies))
-    uses = tuple(
-        ComponentUse(space.component, use, space.prefix, space.member_prefix)
-        for space, use in roles.uses.items()
-        if space.component
-    )
-    closed = frozenset(use.name.span for space, use in roles.uses.items() if _is_closed(space))
-    return _Common(project, tuple(items), uses, closed, tuple(roles.check_placement()))
+    """Resolve the names of a spec and expand its components, which do not depend on its model."""
+    resolution = resolve(spec.files)
+    problems = Problems()
+    problems.extend(resolution.errors)
+    tree = InstanceTree(resolution, problems)
+    written = [item for parsed in spec.files for item in parsed.file.items]
+    roles = RoleExpander(tree, written)
+    items = _name_properties(list(_expand_items(written, tree, roles)))
+    uses = tuple(ComponentUse(used.component, use, used.prefix) for used, use in roles.uses.items())
+    closed = frozenset(use.name.span for used, use in roles.uses.items() if _is_closed(used))
+    return _Common(tree, tuple(items), uses, closed, tuple(roles.check_placement()))
 
 
-def _is_closed(instance: Namespace) -> bool:
+def _is_closed(instance: UsedComponent) -> bool:
     """Is it an instance of a standard component that cannot call the user's code?"""
-    if instance.component is None or not is_prelude(instance.component.span.source):
-        return False
-    return not instance.list_names(kinds(ast.Callback | ast.Use))
+    return instance.is_standard and not instance.members.list_own(ast.Callback | ast.Use)
 
 
 def list_uses(files: Iterable[Parsed]) -> list[ComponentUse]:
@@ -221,93 +211,37 @@ def _try_expanding(files: tuple[Parsed, ...], instance: Instance) -> tuple[Parse
     return files
 
 
-def _needs_expansion(item: ast.Declaration) -> bool:
-    if isinstance(item, ast.Role):
-        return any(isinstance(member, ast.Use) for member in item.members)
-    return isinstance(item, ast.Component | ast.Use) or (
-        isinstance(item, ast.ImportFile) and bool(item.name)
-    )
-
-
-def _expand_items(project: Project, roles: RoleExpander, space: Namespace) -> list[Any]:
-    """Return the declarations of a namespace and of its named imports, with qualified names."""
-    items = project.items[space]
-    uses_by_role = assign_instances(items, space)
-    expanded: list[Any] = []
+def _expand_items(
+    items: list[ast.Declaration], tree: InstanceTree, roles: RoleExpander
+) -> Iterator[Any]:
+    """Yield the declarations of a spec, with those of its instances and with unique names."""
+    resolution = tree.resolution
+    copier = Copier(tree, resolution)
+    uses_by_role = assign_instances(items, tree)
     for item in items:
-        is_restored = space.overridden and is_library(item.span.source)
-        renamer = Renamer(project, space, space.restore_overridden() if is_restored else None)
         match item:
-            case ast.ImportFile(_, name, constants) if name:
-                inner = space.find_namespace(name.text)
-                if inner in project.items and _is_entered(item, name.text, space):
-                    imported = _expand_items(project, roles, inner)
-                    expanded += set_constants(project, constants, renamer, inner, imported)
             case ast.ImportFile() | ast.Component() | ast.Model() | ast.Use():
                 pass
-            case ast.SpecName() | ast.Network() if space.prefix:
-                pass
-            case ast.Function() if space is project.root and project.is_in_prelude(item):
-                expanded += _expand_prelude_function(project, item)
+            case _ if is_clock_library(item.span.source):
+                yield Copier(tree, resolution, foreign=[resolution.top.table]).copy(item)
             case ast.Role():
-                expanded += roles.expand(item, renamer, tuple(uses_by_role[item.name.text]))
-            case ast.Procedure():  # it sees the members of the role that calls it
-                scope = renamer.scope.enclose(_list_role_members(items, space))
-                expanded.append(UndecidedRenamer(project, space, scope).rewrite(item))
+                yield from roles.expand(item, copier, tuple(uses_by_role[item.name.text]))
+            case ast.Procedure():
+                yield _copy_procedure(item, tree)
+            case ast.Guarantee() | ast.NoAnomaly():
+                yield copy_guarantee(copier, item)
             case _:
-                expanded.append(renamer.rewrite(item))
-
-    is_import = bool(space.prefix)
-    if is_import:
-        expanded += _copy_overloaded(space)
-    default_network = UNORDERED if is_import and has_code(items) else None
-    return assign_network(expanded, find_network(project, space) or default_network)
+                yield copier.copy(item)
 
 
-def _expand_prelude_function(project: Project, function: ast.Function) -> Iterator[ast.Function]:
-    """Yield a function of the prelude. If the user overloads it, add a copy for code that cannot see that."""
-    expanded = Renamer(project, project.root, project.prelude_scope).rewrite(function)
-    yield expanded
-    if expanded.name != function.name and id(function) not in project.root.overridden:
-        yield replace(expanded, name=function.name)
-
-
-def _is_entered(item: Node, name: str, space: Namespace) -> bool:
-    """Does a name stand for this declaration, and not only for an earlier one?"""
-    return any(entry.node is item for entry in space.entries[name])
-
-
-def _list_role_members(items: Iterable[Node], space: Namespace) -> tuple[ast.RoleMember, ...]:
-    """Return the members of all roles, except those whose names the namespace declares too.
-
-    A procedure that replaces a top-level one is kept, because it may have a result that the other lacks.
-    """
-    members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
-    procedures = kinds(ast.Procedure)
-    visible: list[ast.RoleMember] = []
-    for member in members:
-        if not (isinstance(member, PER_NODE) and member.name):
-            continue
-        is_replacement = procedures(member) and space.find(member.name.text, procedures)
-        if is_replacement or member.name.text not in space.entries:
-            visible.append(member)
-    return tuple(visible)
-
-
-def _copy_overloaded(space: Namespace) -> Iterator[ast.Function]:
-    """Yield the functions of the prelude that an import overloads, under the import's prefix."""
-    for text in space.list_names(kinds(ast.Function)):
-        for entry in space.list_visible(text):
-            if entry.home is not space and isinstance(entry.node, ast.Function):
-                name = replace(entry.node.name, text=space.prefix + text)
-                yield replace(entry.node, name=name)
-
-
-def _copy_hidden(items: Iterable[Node], copies: Mapping[str, str]) -> Iterator[Node]:
-    """Yield the copies through which components call what a member of their role hides."""
-    for item in items:
-        if isinstance(item, ast.Function | ast.Procedure) and item.name.text in copies:
-            yield replace(item, name=replace(item.name, text=copies[item.name.text]))
+def _copy_procedure(procedure: ast.Procedure, tree: InstanceTree) -> Any:
+    """Copy a top-level procedure, which is checked among the members of the role that calls it."""
+    members = tree.resolution.members
+    every = (member for namesakes in members.values() for member in namesakes)
+    variables = {member.name for member in every if isinstance(member.node, STATE)}
+    parameters = {parameter.name.text for parameter in procedure.parameters}  # always found first
+    copier = Copier(tree, tree.resolution, foreign=[members], avoided=variables - parameters)
+    return copier.copy(procedure)
 
 
 def _name_properties(items: list[Any]) -> list[Any]:

@@ -26,16 +26,15 @@ _OF_ARGUMENTS = ("D305", "D306", "D402", "D403")
 
 
 class ComponentUse(NamedTuple):
-    """An instance of a component. The prefixes are those of its `Namespace`."""
+    """An instance of a component, with what the names of its members begin with."""
 
     component: ast.Component
     use: ast.Use
     prefix: str
-    member_prefix: str
 
     def declares(self, name: str) -> bool:
         """Return whether an expanded name, such as `Client.kv.put`, belongs to this instance."""
-        return f".{self.member_prefix}" in f".{name}"
+        return f".{self.prefix}" in f".{name}"
 
 
 class AttributedProblems(Problems):

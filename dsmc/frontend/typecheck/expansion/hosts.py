@@ -6,13 +6,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from dsmc.base.frozen import Node
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.namespaces import Namespace, kinds
+from dsmc.frontend.typecheck.expansion.tree import InstanceTree
+from dsmc.frontend.typecheck.resolver.namespaces import Namespace
 from dsmc.frontend.typecheck.traffic import inside
 
 
-def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[ast.Use]]:
+def assign_instances(items: Sequence[Node], tree: InstanceTree) -> dict[str, list[ast.Use]]:
     """Return the top-level instances of each role.
 
     A role gets those that it is passed to, or that it names, also in its components. All roles get one
@@ -23,67 +23,59 @@ def assign_instances(items: Sequence[Node], space: Namespace) -> dict[str, list[
     if not uses:
         return uses_by_role
 
-    in_procedures = _list_names(item for item in items if isinstance(item, ast.Procedure))
+    in_procedures = _list_named((item for item in items if isinstance(item, ast.Procedure)), tree)
     roles = [item for item in items if isinstance(item, ast.Role)]
-    names_by_role = {role.name.text: _list_names([role]) | in_procedures for role in roles}
+    names_by_role = {role.name.text: _list_named([role], tree) | in_procedures for role in roles}
     for use in uses:
-        for argument in _list_arguments(use, space):
+        for argument in _list_arguments(use, tree.resolution.top):
             if argument in names_by_role:
                 names_by_role[argument].add(use.name.text)
 
     unneeded = {use.name.text for use in uses}
     for names in names_by_role.values():
-        unneeded -= _add_needed(names, space)
+        unneeded -= _add_needed(names, tree)
     for role, names in names_by_role.items():
-        needed = _add_needed(names | unneeded, space)
+        needed = _add_needed(names | unneeded, tree)
         uses_by_role[role] = [use for use in uses if use.name.text in needed]
     return uses_by_role
 
 
-def _list_arguments(use: ast.Use, space: Namespace) -> Iterator[str]:
+def _list_arguments(use: ast.Use, top: Namespace) -> Iterator[str]:
     """Yield the type arguments of an instance as text, following type aliases."""
     for argument in use.arguments:
         name = argument.span.text
         seen: set[str] = set()
-        while name not in seen and (alias := space.find(name, kinds(ast.TypeAlias_))):
-            assert isinstance(alias.node, ast.TypeAlias_)
+        while name not in seen and (aliases := top.find(name, ast.TypeAlias_)):
+            assert isinstance(aliases[0].node, ast.TypeAlias_)
             seen.add(name)
-            name = alias.node.type.span.text
+            name = aliases[0].node.type.span.text
         yield name
 
 
-def _add_needed(names: set[str], space: Namespace) -> set[str]:
-    """Return the names, with the outer ones that the named instances mention or are joined to."""
+def _add_needed(names: set[str], tree: InstanceTree) -> set[str]:
+    """Return the names of some instances, and of those that they mention or are joined to."""
     needed = set(names)
-    waiting = [space.find_namespace(name) for name in names]
+    waiting = [tree.roots[name] for name in names if name in tree.roots]
     while waiting:
         instance = waiting.pop()
-        if instance is None:
-            continue
         if len(instance.group) > 1:  # such as the tables of one database
-            needed |= {
-                name for name in space.entries if space.find_namespace(name) in instance.group
-            }
-        if instance.component and not is_prelude(instance.component.span.source):
-            outer_names = _list_names(instance.component.members) - instance.entries.keys()
-            waiting += [space.find_namespace(name) for name in outer_names - needed]
-            needed |= outer_names
-            # The instances inside this one may mention outer names too.
-            waiting += [entry.inner for entries in instance.entries.values() for entry in entries]
+            needed |= {joined.name for joined in instance.group}
+        if not instance.is_standard:
+            mentioned = _list_named(instance.component.members, tree) - needed
+            needed |= mentioned
+            waiting += (tree.roots[name] for name in mentioned if name in tree.roots)
+            waiting += instance.children.values()
     return needed
 
 
-def _list_names(code: Iterable[Node]) -> set[str]:
-    """Return the first part of each name in the code, except the names of fields."""
-    nodes = [node for part in code for node in inside(part)]
-    # In `p.db.rows`, only `rows` is surely a field. Equal names are distinguished by identity.
-    qualifiers = {id(node.of) for node in nodes if isinstance(node, ast.Member)}
-    fields = {
-        id(node.name)
-        for node in nodes
-        if isinstance(node, ast.Member | ast.NamedArgument | ast.Update)
-        and id(node) not in qualifiers
-    }
-    names = [node.text for node in nodes if isinstance(node, ast.Ident) and id(node) not in fields]
-    names += [node.message for node in nodes if isinstance(node, ast.Pattern)]
-    return {name.partition(".")[0] for name in names}
+def _list_named(code: Iterable[Node], tree: InstanceTree) -> set[str]:
+    """Return the instances outside components that some code names, except in a case or a generic type."""
+    named = set()
+    for node in (node for part in code for node in inside(part)):
+        reference = tree.resolution.references.get(id(node))
+        if reference is None or isinstance(node, ast.NamePattern | ast.GenericType):
+            continue
+        for first in (*reference.instances, *reference.declarations)[:1]:
+            if isinstance(first.node, ast.Use) and first.home is tree.resolution.top:
+                named.add(first.name)
+    return named

@@ -9,22 +9,18 @@ from typing import Any, NamedTuple
 from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.namespaces import (
-    PER_NODE,
-    SHARED,
-    Entry,
-    Namespace,
-    Project,
-    kinds,
-)
-from dsmc.frontend.typecheck.expansion.networks import assign_network, find_network
-from dsmc.frontend.typecheck.expansion.renaming import Renamer
+from dsmc.frontend.typecheck.expansion.copying import Copier
+from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
+from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
+from dsmc.frontend.typecheck.resolver.namespaces import Namespace
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import names as ir_names
 from dsmc.ir.names import ON_START, numbered
 
+#: What a component declares once for all roles that use an instance.
+_GLOBAL = ast.Definition | ast.History | ast.Guarantee | ast.NoAnomaly | ast.Assumption
 _JOINT = ast.Const | ast.Variable | ast.Function
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
@@ -32,7 +28,6 @@ _NAMED_TYPES = ast.TypeName | ast.GenericType
 #: The members that have no effect unless other code names them, which is an error if they are missing.
 _PASSIVE = ast.Variable | ast.Function | ast.Procedure
 _HANDLED = "handled"
-_CALLBACKS = kinds(ast.Callback)
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
 
@@ -45,46 +40,23 @@ class IdleBlock(NamedTuple):
     is_role: bool
 
 
-def set_constants(
-    project: Project, given: Iterable[ast.Const], user: Renamer, inner: Namespace, items: list[Any]
-) -> list[Any]:
-    """Return the expanded `items` of an import or an instance with the values that its user gives."""
-    values: dict[str, ast.Expr] = {}
-    for const in given:
-        name = const.name
-        entry = inner.find(name.text, kinds(ast.Const))
-        if entry is None or not entry.name.startswith(inner.prefix):
-            message = f"`{inner.name}` has no constant `{name.text}`"
-            help = did_you_mean(name.text, inner.list_names(kinds(ast.Const)))
-            project.report_missing(name.text, name.span, message, help)
-        elif entry.name in values:
-            project.problems.add("D202", name.span, f"`{name.text}` is set more than once")
-        elif const.value is None:
-            project.problems.add("D401", name.span, f"`{name.text}` is given no value")
-        else:
-            values[entry.name] = user.rewrite(const.value)
-
-    changed = []
-    for item in items:
-        if isinstance(item, ast.Const):
-            item = replace(item, value=values.get(item.name.text, item.value))
-        changed.append(item)
-    return changed
-
-
 class RoleExpander:
     """Expands the roles of a spec.
 
-    In its methods, `inner` is the namespace of an instance, and `user` renames the code around its `use`.
+    In its methods, `inner` is an instance, and `user` copies the code around its `use`.
     """
 
-    def __init__(self, project: Project) -> None:
-        self._project = project
-        self._problems = project.problems
+    def __init__(self, tree: InstanceTree, items: list[ast.Declaration]) -> None:
+        self._tree = tree
+        self._problems = tree.problems
+        self._items = items
+        self._roles = {item.name.text for item in items if isinstance(item, ast.Role)}
+        #: The copies of procedures and functions. See `_copy_member`.
+        self._copies: dict[tuple[UsedComponent, int, frozenset[str]], Node] = {}
         #: The first `use` of each instance, with expanded arguments.
-        self.uses: dict[Namespace, ast.Use] = {}
+        self.uses: dict[UsedComponent, ast.Use] = {}
         #: The instances that are declared outside the roles.
-        self._outside: set[Namespace] = set()
+        self._outside: set[UsedComponent] = set()
         #: The roles that have got the `role` blocks of each type parameter, by its expanded name.
         self._placed: defaultdict[str, set[str]] = defaultdict(set)
         #: The name of the role that is being expanded, and its own members.
@@ -96,43 +68,39 @@ class RoleExpander:
         self._common: tuple[ast.Use, ...] = ()
 
     def expand(
-        self, role: ast.Role, outer: Renamer, common: tuple[ast.Use, ...]
+        self, role: ast.Role, user: Copier, common: tuple[ast.Use, ...]
     ) -> list[ast.Declaration]:
         """Return what the role's new instances declare globally, and then the role.
 
         The `common` instances are declared outside the roles.
         """
         self._common = common
-        entry = outer.scope.find(role.name.text, lambda node: node is role)
-        self._host = entry.name if entry else role.name.text
-        renamer = outer.enter(role.members)
-        self._host_members = Namespace(entries=renamer.scope.entries)
+        self._host = role.name.text
+        (declaration,) = self._tree.resolution.references[id(role.name)].declarations
+        self._host_members = declaration.members or Namespace()
         self._globals = []
 
         for hook in _list_starts(role.members)[1:]:
             self._problems.add("D202", hook.span, "a role can have only one `on start`")
-        members = list(self._expand_members((*common, *role.members), renamer))
-        members += _copy_renamed_functions(role, renamer)
-        return [*self._globals, outer.rewrite_fields(role, members=_merge_starts(members))]
+        members = list(self._expand_members((*common, *role.members), user))
+        return [*self._globals, user.copy_fields(role, members=_merge_starts(members))]
 
-    def _expand_members(self, members: tuple[Node, ...], user: Renamer) -> Iterator[Any]:
+    def _expand_members(self, members: tuple[Node, ...], user: Copier) -> Iterator[Any]:
         """Yield the members of a role or component, with those of an instance in place of each `use`."""
         handlers: dict[str, ast.Handler] = {}  # those of callbacks, until an instance takes them
         code = []
         for member in members:
-            if isinstance(member, ast.Handler) and user.scope.find(
-                member.pattern.message, _CALLBACKS
-            ):
+            if isinstance(member, ast.Handler) and _takes_callback(member, user):
                 name = member.pattern.message
                 if handlers.setdefault(name, member) is not member:
                     self._problems.add("D214", member.pattern.span, f"`{name}` has two handlers")
             else:
                 code.append(member)
 
-        taken_names = set(user.scope.list_names(kinds(PER_NODE)))
+        taken_names = set()
         for member in code:
             if not isinstance(member, ast.Use):
-                yield user.rewrite_member(member)
+                yield self._copy_member(member, user)
             elif member.name.text in taken_names:
                 self._problems.add(
                     "D202", member.name.span, f"`{member.name.text}` is declared twice"
@@ -145,9 +113,19 @@ class RoleExpander:
             for name, handler in handlers.items():
                 self._report_uncalled(name, handler, user)
 
-    def _report_uncalled(self, name: str, handler: ast.Handler, user: Renamer) -> None:
+    def _copy_member(self, member: Node, copier: Copier) -> Node:
+        """Roles share the procedures and functions of an instance, unless their own names occur in them."""
+        if copier.instance is None or not isinstance(member, ast.Procedure | ast.Function):
+            return copier.copy(member)  # type: ignore[no-any-return]
+        words = (node.text for node in inside(member) if isinstance(node, ast.Ident))
+        key = (copier.instance, id(member), frozenset(self._host_members.table.keys() & words))
+        if key not in self._copies:
+            self._copies[key] = copier.copy(member)
+        return self._copies[key]
+
+    def _report_uncalled(self, name: str, handler: ast.Handler, user: Copier) -> None:
         """Report the handler of a callback that this role does not get."""
-        inner = user.space.find_namespace(name.rpartition(".")[0])
+        inner = user.instances.get(name.rpartition(".")[0])
         if inner and (misfit := self._find_non_role(inner)):
             parameter, argument = misfit
             message = f"the argument `{parameter}` must be a role, and `{argument.text}` is not one"
@@ -158,11 +136,11 @@ class RoleExpander:
             help = "handle a callback next to its `use`, in the role for which it is declared"
             self._problems.add("D214", handler.pattern.span, message, help=help)
 
-    def _find_non_role(self, inner: Namespace) -> tuple[str, Span] | None:
+    def _find_non_role(self, inner: UsedComponent) -> tuple[str, Span] | None:
         """Return a parameter that has a `role` block, and its argument, if that is no role."""
-        if inner.component is None or inner not in self.uses:
+        if inner not in self.uses:
             return None
-        roles = {"Node", *self._list_roles()}
+        roles = {"Node", *self._roles}
         sides = [member.role for member in inner.component.members if isinstance(member, ast.Side)]
 
         arguments = self.uses[inner].arguments
@@ -174,17 +152,10 @@ class RoleExpander:
                 return parameter.text, argument.span
         return None
 
-    def _list_roles(self) -> Iterator[str]:
-        for space, items in self._project.items.items():
-            yield from (
-                space.prefix + item.name.text for item in items if isinstance(item, ast.Role)
-            )
-
     def check_placement(self) -> Iterator[IdleBlock]:
         """Yield the `role` blocks that their argument has not got. Report those that it cannot get."""
-        roles = set(self._list_roles())
+        roles = self._roles
         for inner, use in self.uses.items():
-            assert inner.component is not None
             sides = [side.role for side in inner.component.members if isinstance(side, ast.Side)]
             pairs = zip(inner.component.type_parameters, use.arguments, strict=False)
             for parameter, argument in pairs:
@@ -192,7 +163,7 @@ class RoleExpander:
                 if parameter not in sides:
                     continue
                 target = self._resolve_type(name)
-                if target == "Node" and not is_prelude(inner.component.span.source):
+                if target == "Node" and not inner.is_standard:
                     # A standard component is meant for only those of the nodes that use it.
                     left_out = sorted(roles - self._placed[name])
                     yield from (IdleBlock(use, role, is_role=True) for role in left_out)
@@ -206,7 +177,7 @@ class RoleExpander:
                 is_meant = is_out_of_reach and _has_steps(inner.component, parameter)
                 if is_meant and not self._problems:
                     message = f"`{argument.span.text}` cannot get the code of `{use.name.text}`"
-                    help = "pass a role by its own name, and not one of a named import"
+                    help = "pass a role by its own name"
                     self._problems.add("D217", argument.span, message, help=help)
                 yield IdleBlock(use, target if is_role else argument.span.text, is_role)
 
@@ -220,21 +191,21 @@ class RoleExpander:
         return False
 
     def _instantiate(
-        self, use: ast.Use, user: Renamer, handlers: dict[str, ast.Handler]
+        self, use: ast.Use, user: Copier, handlers: dict[str, ast.Handler]
     ) -> Iterator[Any]:
         """Yield the members that an instance adds to the role. Removes the `handlers` that it calls."""
-        inner = user.space.find_namespace(use.name.text)
-        if inner is None or inner.component is None or not self._declare_once(use, user, inner):
+        inner = user.instances.get(use.name.text)
+        if inner is None or not self._declare_once(use, user, inner):
             return
         component = inner.component
         is_hidden = bool(_list_hidden(component))
-        renamer = Renamer(self._project, inner, host=self._host_members)
+        copier = ComponentCopier(self._tree, inner, self._host_members)
         members = self._select_members(use, component, inner)
         own_spans = {member.span for member in members}  # as opposed to those of nested instances
         callbacks = [member for member in members if isinstance(member, ast.Callback)]
         others = tuple(member for member in members if not isinstance(member, ast.Callback))
 
-        code = list(self._expand_members(others, renamer))
+        code = list(self._expand_members(others, copier))
         if _HANDLED in component.span.text:  # most components need no search
             names = [callback.name.text for callback in callbacks]
             answers = {name: f"{use.name.text}.{name}" in handlers for name in names}
@@ -245,7 +216,7 @@ class RoleExpander:
         callback_places: dict[str, Span] = {}
         for callback in callbacks:
             handler = handlers.pop(f"{use.name.text}.{callback.name.text}", None)
-            expanded = self._restrict_sync(renamer.rewrite(callback), buffered)
+            expanded = self._restrict_sync(copier.copy(callback), buffered)
             procedure = self._define_callback(expanded, handler, use, user)
             callback_places[procedure.name.text] = (
                 handler.pattern.span if handler else use.name.span
@@ -258,16 +229,15 @@ class RoleExpander:
                 member = _relocate_step(member, callback_places, default=self.uses[inner].name.span)
             yield self._restrict_sync(member, buffered) if may_have_sync else member
 
-    def _declare_once(self, use: ast.Use, user: Renamer, inner: Namespace) -> bool:
+    def _declare_once(self, use: ast.Use, user: Copier, inner: UsedComponent) -> bool:
         """Check a `use`, and add the global declarations if it is the first. Return False after an error."""
         component = inner.component
-        assert component is not None
         constants = sorted(use.constants, key=lambda const: const.name.text)
-        expanded = replace(use, arguments=user.rewrite(use.arguments), constants=tuple(constants))
+        expanded = replace(use, arguments=user.copy(use.arguments), constants=tuple(constants))
         first = self.uses.setdefault(inner, expanded)
 
-        named = user.space.find(use.component.text, kinds(ast.Component))
-        has_same_component = named is not None and named.node is component
+        named = self._tree.resolution.references[id(use.component)].declarations
+        has_same_component = bool(named) and named[0].node is component
         has_same_arguments = (
             first.arguments == expanded.arguments and first.constants == expanded.constants
         )
@@ -294,61 +264,78 @@ class RoleExpander:
         if first is expanded:
             declarations = self._expand_globals(expanded, component, inner)
             self._check_hidden(inner, component)
-            self._globals += set_constants(self._project, use.constants, user, inner, declarations)
+            self._globals += self._set_constants(use, user, inner, declarations)
         return True
 
+    def _set_constants(
+        self, use: ast.Use, user: Copier, inner: UsedComponent, items: list[Any]
+    ) -> list[Any]:
+        """Return the global declarations of an instance with the values that its `use` gives."""
+        values: dict[str, ast.Expr] = {}
+        for const in use.constants:
+            name = const.name
+            reference = user.get_reference(name)
+            if reference is None or not reference.declarations:
+                continue  # the resolver has reported it
+            qualified = user.copy(name).text
+            if not (reference.names(ast.Const) and qualified.startswith(inner.prefix)):
+                self._problems.add(
+                    "D212", name.span, f"`{inner.name}` has no constant `{name.text}`"
+                )
+            elif qualified in values:
+                self._problems.add("D202", name.span, f"`{name.text}` is set more than once")
+            elif const.value is None:
+                self._problems.add("D401", name.span, f"`{name.text}` is given no value")
+            else:
+                values[qualified] = user.copy(const.value)
+
+        changed = []
+        for item in items:
+            if isinstance(item, ast.Const):
+                item = replace(item, value=values.get(item.name.text, item.value))
+            changed.append(item)
+        return changed
+
     def _expand_globals(
-        self, use: ast.Use, component: ast.Component, inner: Namespace
+        self, use: ast.Use, component: ast.Component, inner: UsedComponent
     ) -> list[Any]:
         """Return what an instance declares once for all roles, starting with its type parameters."""
-        renamer = Renamer(self._project, inner)
+        copier = ComponentCopier(self._tree, inner)
         types: tuple[Any, ...] = use.arguments  # the parser cannot rule out expressions here
-        arguments = zip(renamer.rewrite(component.type_parameters), types, strict=True)
+        arguments = zip(copier.copy(component.type_parameters), types, strict=True)
         items: list[Any] = [ast.TypeAlias_(name, (), of).at(name.span) for name, of in arguments]
-        items += [renamer.rewrite(item) for item in component.members if isinstance(item, SHARED)]
-        for member in inner.shared:
-            item = _hide(renamer.rewrite(member), component)
+        items += [copier.copy(item) for item in component.members if isinstance(item, _GLOBAL)]
+        for shared in (member for member in component.members if isinstance(member, ast.Shared)):
+            item = _hide(copier.copy(shared.member), component)
             if isinstance(item, ast.FaultHandler) and _list_hidden(component):
                 item = replace(item, body=_relocate(item.body, use.name.span))
             items.append(item)
 
-        # The first instance of a group declares its joint members.
-        entries = (entry for namesakes in inner.entries.values() for entry in namesakes)
-        joint = {entry.name for entry in entries if entry.home is not inner}
         own = []
         for item in items:
-            if isinstance(item, _JOINT) and item.name.text in joint:
-                continue
+            if isinstance(item, _JOINT) and not item.name.text.startswith(inner.prefix):
+                continue  # the first instance of a group declares its joint members
             own.append(replace(item, instance=inner.name) if isinstance(item, _OWNED) else item)
 
-        own += map(self._copy_function, inner.list_copied_functions())
-        own = assign_network(own, find_network(self._project, inner))
         return mark_thread_counts(own, component, inner.name)
 
-    def _copy_function(self, entry: Entry) -> ast.Function:
-        """Return a top-level function under the name that an instance has for it."""
-        project = self._project
-        scope = project.prelude_scope if project.is_in_prelude(entry.node) else None
-        function: ast.Function = Renamer(project, entry.home, scope).rewrite(entry.node)
-        return replace(function, name=replace(function.name, text=entry.name))
-
-    def _check_hidden(self, inner: Namespace, component: ast.Component) -> None:
+    def _check_hidden(self, inner: UsedComponent, component: ast.Component) -> None:
         """Report the names in a `hide` line that are no variables of the component."""
-        known = inner.list_names(kinds(ast.Variable))
+        known = [variable.name for variable in inner.members.list_own(ast.Variable)]
         for name in _list_hidden(component):
-            if name.span.text not in known:
+            if name.span.text not in known and not self._tree.resolution.is_broken(name.span.text):
                 message = f"`{component.name.text}` has no variable `{name.span.text}`"
                 help = did_you_mean(name.span.text, known)
-                self._project.report_missing(name.span.text, name.span, message, help)
+                self._problems.add("D212", name.span, message, help=help)
 
     def _select_members(
-        self, use: ast.Use, component: ast.Component, inner: Namespace
+        self, use: ast.Use, component: ast.Component, inner: UsedComponent
     ) -> list[Any]:
         """Return the members that each node of this role gets: the common ones and its `role` blocks."""
         members: list[Any] = []
         for member in component.members:
             if not isinstance(member, ast.Side):
-                if not isinstance(member, SHARED | ast.Shared | ast.Hide | ast.Joint):
+                if not isinstance(member, _GLOBAL | ast.Shared | ast.Hide | ast.Joint):
                     members.append(member)
             elif member.role not in component.type_parameters:
                 message = f"`{member.role.text}` is not a type parameter of `{component.name.text}`"
@@ -370,7 +357,7 @@ class RoleExpander:
             text: alias.type for text, alias in self._list_aliases().items() if not alias.parameters
         }
         for inner, use in self.uses.items():
-            parameters = inner.component.type_parameters if inner.component else ()
+            parameters = inner.component.type_parameters
             for parameter, argument in zip(parameters, use.arguments, strict=False):
                 aliases[inner.prefix + parameter.text] = argument
 
@@ -385,18 +372,18 @@ class RoleExpander:
 
     def _list_aliases(self) -> dict[str, ast.TypeAlias_]:
         """Return the expanded aliases of the files and the instances so far that could stand for a role."""
-        declarations: dict[Namespace, Iterable[Node]] = {**self._project.items}
-        declarations |= {inner: inner.component.members for inner in self.uses if inner.component}
+        places: list[tuple[UsedComponent | None, Iterable[Node]]] = [(None, self._items)]
+        places += ((inner, inner.component.members) for inner in self.uses)
         aliases = {}
-        for space, items in declarations.items():
+        for inner, items in places:
             declared = (item for item in items if isinstance(item, ast.TypeAlias_))
             named = (item for item in declared if isinstance(item.type, _NAMED_TYPES))
-            for alias in map(Renamer(self._project, space).rewrite, named):
+            for alias in map(Copier(self._tree, self._tree.resolution, inner).copy, named):
                 aliases[alias.name.text] = alias
         return aliases
 
     def _define_callback(
-        self, callback: ast.Callback, handler: ast.Handler | None, use: ast.Use, user: Renamer
+        self, callback: ast.Callback, handler: ast.Handler | None, use: ast.Use, user: Copier
     ) -> ast.Procedure:
         """Return the procedure for an expanded callback: its handler, or else its default."""
         name = callback.name
@@ -413,22 +400,20 @@ class RoleExpander:
         elif callback.body is None:
             message = f"`{use.name.text}` needs a handler for its callback `{name.span.text}`"
             notes = (Note(name.span, "declared here"),)
-            help = self._suggest_role(callback, use, user.space) or f"add `{form} {{ … }}`"
+            help = self._suggest_role(callback, use, user) or f"add `{form} {{ … }}`"
             self._problems.add("D214", use.name.span, message, help=help, notes=notes)
 
         default = callback.body or ast.Block(())
         return ast.Procedure(name, callback.parameters, default, callback.result).at(callback.span)
 
-    def _suggest_role(self, callback: ast.Callback, use: ast.Use, space: Namespace) -> str:
+    def _suggest_role(self, callback: ast.Callback, use: ast.Use, user: Copier) -> str:
         """Return a hint if only this role gets a callback, but another role handles it."""
-        inner = space.find_namespace(use.name.text)
-        assert inner is not None
-        position = self._find_side(inner, callback)
-        if position is None:
+        position = self._find_side(user.instances[use.name.text], callback)
+        if position is None or user.instance:
             return ""
 
         name = f"{use.name.text}.{callback.name.span.text}"
-        roles = (item for item in self._project.items.get(space, ()) if isinstance(item, ast.Role))
+        roles = (item for item in self._items if isinstance(item, ast.Role))
         for role in roles:
             handlers = (member for member in role.members if isinstance(member, ast.Handler))
             if any(handler.pattern.message == name for handler in handlers):
@@ -438,9 +423,8 @@ class RoleExpander:
                 )
         return ""
 
-    def _find_side(self, inner: Namespace, callback: ast.Callback) -> int | None:
+    def _find_side(self, inner: UsedComponent, callback: ast.Callback) -> int | None:
         """Return the index of the type parameter whose `role` block gives this role a callback, if any."""
-        assert inner.component is not None
         sides = (member for member in inner.component.members if isinstance(member, ast.Side))
         for side in sides:
             has_callback = any(member.span == callback.span for member in side.members)
@@ -465,13 +449,9 @@ def _has_steps(component: ast.Component, parameter: ast.Ident) -> bool:
     return not all(isinstance(member, _PASSIVE) for member in members)
 
 
-def _copy_renamed_functions(role: ast.Role, renamer: Renamer) -> Iterator[ast.Function]:
-    """Yield the role's functions that `enclose` renames, under the names by which an importer calls them."""
-    for member in role.members:
-        if isinstance(member, ast.Function):
-            entries = renamer.scope.entries[member.name.text]
-            if entries[0].name != member.name.text:
-                yield replace(renamer.rewrite(member), name=member.name)
+def _takes_callback(handler: ast.Handler, copier: Copier) -> bool:
+    reference = copier.get_reference(handler.pattern)
+    return reference is not None and reference.names(ast.Callback)
 
 
 def _read_parameters(handler: ast.Handler, count: int) -> tuple[Node, ...] | None:
@@ -485,12 +465,12 @@ def _read_parameters(handler: ast.Handler, count: int) -> tuple[Node, ...] | Non
 
 
 def _convert_handler(
-    handler: ast.Handler, patterns: tuple[Node, ...], callback: ast.Callback, user: Renamer
+    handler: ast.Handler, patterns: tuple[Node, ...], callback: ast.Callback, user: Copier
 ) -> ast.Procedure:
     """Return the handler of a callback as a procedure. A `let` takes each tuple of names apart."""
     parameters = []
     lets = []
-    for parameter, pattern in zip(callback.parameters, user.rewrite(patterns), strict=True):
+    for parameter, pattern in zip(callback.parameters, user.copy(patterns), strict=True):
         if isinstance(pattern, ast.TuplePattern):
             whole = ast.Ident(ir_names.own(parameter.name.span.text)).at(pattern.span)
             lets.append(ast.Let(pattern.items, ast.Name(whole).at(pattern.span)).at(pattern.span))
@@ -498,22 +478,22 @@ def _convert_handler(
         else:
             parameters.append(replace(parameter, name=pattern))
 
-    body = user.rewrite(handler.body)
+    body = user.copy(handler.body)
     procedure = ast.Procedure(
         name=ast.Ident(callback.name.text).at(handler.pattern.span),
         parameters=tuple(parameters),
         body=replace(body, items=(*lets, *body.items)),
         result=callback.result,
-        threads=user.rewrite(handler.threads),
+        threads=user.copy(handler.threads),
         is_handler=True,
         punctuality=handler.punctuality,
     )
     return procedure.at(handler.span)
 
 
-def _name_processes(members: list[Any], inner: Namespace, span: Span) -> Iterator[Any]:
+def _name_processes(members: list[Any], inner: UsedComponent, span: Span) -> Iterator[Any]:
     """Yield the members, with each unnamed process named after its instance: `rb`, `rb.2` and so on."""
-    instance = inner.member_prefix.removesuffix(".")
+    instance = inner.name
     number = 0
     for member in members:
         if isinstance(member, ast.Process) and member.name is None:
@@ -577,16 +557,7 @@ def _relocate(node: Any, span: Span) -> Any:
     if not isinstance(node, Node):
         return node
     fields = [_relocate(getattr(node, field), span) for field in node._fields]
-    moved = type(node)(*fields).at(span)
-    return _restore_callee(moved, node.function) if isinstance(node, ast.Call) else moved
-
-
-def _restore_callee(moved: Any, callee: ast.Expr) -> Any:
-    """Keep the name of a built-in method in the library, where no function of the user can hide it."""
-    match callee:
-        case ast.Member(_, name) if is_prelude(name.span.source) and "." not in name.text:
-            return replace(moved, function=replace(moved.function, name=name))
-    return moved
+    return type(node)(*fields).at(span)
 
 
 def _list_starts(members: Iterable[Node]) -> list[ast.Hook]:

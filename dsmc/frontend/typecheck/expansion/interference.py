@@ -6,22 +6,18 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import TypeVar
 
-from dsmc.base.diagnostics import Diagnostic, Problems
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Node
 from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.expansion import list_items
-from dsmc.frontend.typecheck.expansion.namespaces import Project
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
-    get_imported_network,
-    has_code,
     resolve_network,
 )
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
-from dsmc.ir.faults import FAULTS, Takes
 from dsmc.ir.protocol import Detector
 
 _N = TypeVar("_N", bound=Node)
@@ -36,8 +32,6 @@ def warn_of_interference(files: tuple[Parsed, ...], instance: Instance) -> Itera
         yield from _check_networks(files, items)
     if instance.detector is None:
         yield from _check_detectors(items)
-    if instance.faults is None:
-        yield from _check_faults(files, items)
     yield from _check_finals(files[-1].source, items)
 
 
@@ -45,20 +39,18 @@ def _check_networks(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterato
     """Warn of a `network` line that changes how the messages of another file are delivered."""
     networks = _select(items, ast.Network)
     common = networks[-1] if networks else UNORDERED
+    if common is UNORDERED:
+        return
     for parsed in files:
         declared = _select(parsed.file.items, ast.Network)
-        if not declared and not has_code(parsed.file.items):
+        has_code = any(isinstance(item, ast.Role | ast.Action) for item in parsed.file.items)
+        if common.span.source is parsed.source or not (declared or has_code):
             continue  # a library expects no particular network
         own = declared[-1] if declared else UNORDERED
         for message in _select(items, ast.Message, parsed.source):
-            used = get_imported_network(message, None) or common
-            if used.span.source is parsed.source or used is UNORDERED:
-                continue
-            if resolve_network(message, used) != resolve_network(message, own):
-                help = (
-                    "import with `as NAME` to keep the networks apart, or set `network` in a model"
-                )
-                yield _report(used, "network", f"the messages of {_name_file(message)}", help)
+            if resolve_network(message, common) != resolve_network(message, own):
+                help = "give the messages a network of their own, or set `network` in a model"
+                yield _report(common, "network", f"the messages of {_name_file(message)}", help)
 
 
 def _check_detectors(items: Sequence[Node]) -> Iterator[Diagnostic]:
@@ -90,27 +82,6 @@ def _check_finals(outermost: Source, items: Sequence[Node]) -> Iterator[Diagnost
         if isinstance(item, ast.Role | ast.Action) and item.span.source not in files_with_final:
             for final in finals:
                 yield _report(final, "`final`", f"the code of {_name_file(item)}", help)
-
-
-def _check_faults(files: tuple[Parsed, ...], items: Sequence[Node]) -> Iterator[Diagnostic]:
-    """Warn of a fault without a target in a named import, since it strikes the whole system."""
-    roles = [role.name.text for role in _select(items, ast.Role)]
-    for space, declared in Project(files, Problems()).items.items():
-        outside = [role for role in roles if not role.startswith(space.prefix)]
-        if not outside:
-            continue
-        for block in _select(declared, ast.Faults):
-            for clause in filter(_has_no_target, _select(block.clauses, ast.FaultClause)):
-                help = "give it a target, or declare the faults in a model"
-                yield _report(clause, "fault", f"`{outside[0]}`", help)
-
-
-def _has_no_target(clause: ast.FaultClause) -> bool:
-    first, *rest = _select(clause.parts, ast.Word)
-    takes = FAULTS[first.text].takes if first.text in FAULTS else None
-    if takes is Takes.NOTHING:
-        return not _select(clause.parts, ast.Groups)
-    return takes is Takes.MESSAGE and not rest
 
 
 def _select(nodes: Sequence[Node], kind: type[_N], source: Source | None = None) -> list[_N]:

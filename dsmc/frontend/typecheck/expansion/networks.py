@@ -1,53 +1,18 @@
-"""Gives each message of a named import the network of that import."""
+"""Finds the kind of network and the delay bound that a message has."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Any
 
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.expansion.namespaces import Namespace, Project
-from dsmc.frontend.typecheck.expansion.renaming import Renamer
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.ir.protocol import NetworkKind
 
 _KINDS = {kind.value for kind in NetworkKind}
 #: The network of a spec without a `network` line.
 UNORDERED = ast.Network(ast.Ident(NetworkKind.UNORDERED.value))
-
-
-class ImportedMessage(ast.Message):
-    """A message that uses `network` in place of the importer's."""
-
-    network: ast.Network = UNORDERED
-
-
-def has_code(items: Iterable[Node]) -> bool:
-    """Do the declarations take steps? If not they are a library, which implies no network."""
-    return any(isinstance(item, ast.Role | ast.Action) for item in items)
-
-
-def find_network(project: Project, space: Namespace) -> ast.Network | None:
-    """Return the network that a named import declares, or the one that a component is declared in."""
-    while space.component and space.outer:
-        space = space.outer
-    declared = [item for item in project.items[space] if isinstance(item, ast.Network)]
-    return Renamer(project, space).rewrite(declared[-1]) if declared and space.prefix else None
-
-
-def assign_network(items: list[Any], network: ast.Network | None) -> list[Any]:
-    """Give a network to the messages that have none yet."""
-    assigned = []
-    for item in items:
-        if network and type(item) is ast.Message:
-            imported = ImportedMessage(
-                item.name, item.fields, item.options, item.delay, item.instance, network
-            )
-            item = imported.at(item.span)
-        assigned.append(item)
-    return assigned
 
 
 def drop_unset_delays(items: list[Any], instance: Instance) -> list[Any]:
@@ -71,11 +36,6 @@ def drop_unset_delays(items: list[Any], instance: Instance) -> list[Any]:
         return False
 
     return [replace(item, delay=None) if is_unset(item) else item for item in items]
-
-
-def get_imported_network(message: ast.Message, chosen: ast.Network | None) -> ast.Network | None:
-    """Return the network of the message's import, unless a model has `chosen` one for all messages."""
-    return message.network if isinstance(message, ImportedMessage) and not chosen else None
 
 
 def list_networks(message: ast.Message) -> list[ast.Ident]:

@@ -99,7 +99,7 @@ _CONTAINERS = {
         (
             "box := some($amount)",
             "if box != none { $target := box?; box := none }",
-            "match (box, $name) { (some(e), e) => { box := none }"
+            "match (box, $name) { (some(e), == e) => { box := none }"
             " (some(e), _) => { $target := e } (none, _) => { skip } }",
         ),
         ("box == some($name)", "(box != none and box? $compare $int)"),

@@ -10,10 +10,10 @@ def write_calls(rng):
     pattern, reply = ("Answer(n)", "reply Answer(served)") if field else ("Answer", "reply Answer")
     call, sender = rng.choice(
         (
-            ("pick s in Server; send Request to s", "from s"),
+            ("pick s in Server; send Request to s", "from == s"),
             ("broadcast Request to Server", ""),
             *[("for s in Server { send Request to s }", "")] * 2,
-            ("pick s in Server; send Request to s", "from s"),
+            ("pick s in Server; send Request to s", "from == s"),
         )
     )
     timeout = rng.choice(("", "", "timeout { skip }", "timeout { got := 2 }"))

@@ -39,11 +39,11 @@ CLIENT_EXTRAS = (
 )
 SECOND_QUORUMS = (
     "on 1 of Ack(_, v) from S when not once { once := true; got := v + 1 }",
-    "on 2 of Ack(round, _) from S when got < 3 { got := 3 }",
+    "on 2 of Ack(self.round, _) from S when got < 3 { got := 3 }",
     "on 2 of Ack(r, v) from S { if not once { once := true; got := r + v } }",
     "on 1 of Ack(r, _) from S when r > got { got := r }",
     "on 2 of Ack(_, _) from S { once := true }",
-    "on 2 of Ack(round, _) from S when false { got := 3 }",
+    "on 2 of Ack(self.round, _) from S when false { got := 3 }",
 )
 #: Using `v` makes a quorum wait for equal values.
 AGREED = ("v + 1", "v + round", "min(3, v + votes.len)", "min(3, got + v + 1)")
@@ -103,7 +103,7 @@ def write_voting(rng, fifo=0.35):
     rng.shuffle(votes)
 
     def quorum():
-        return f"{rng.choice('1222')} of Ack({rng.choice(['_', '_', '1', 'round'])}, v) from S as votes"
+        return f"{rng.choice('1222')} of Ack({rng.choice(['_', '_', '1', 'self.round'])}, v) from S as votes"
 
     result = rng.choice([*AGREED, "v + 1", "1"])
     if is_process:
@@ -116,8 +116,8 @@ def write_voting(rng, fifo=0.35):
                 f"while phase < 2 {{ phase := min(2, phase + 1)\n{receive} }}",
             ]
         )
-        if "Ack(round" in receive and not code.startswith("while round"):
-            code = f"for turn in 1..2 {{ {receive.replace('Ack(round', 'Ack(turn')} }}"
+        if "Ack(self.round" in receive and not code.startswith("while round"):
+            code = f"for turn in 1..2 {{ {receive.replace('Ack(self.round', 'Ack(== turn')} }}"
         parts = [f"process {{\n{code}\nlast: skip }}"]
     else:
         guard = rng.choice(
@@ -186,7 +186,7 @@ on restart {{ {"waits := true" if is_late else restore} }}
 def _quorum(rng, servers):
     count = rng.choice(["quorum"] * 4 + [servers, servers, 1, "round"])
     senders = rng.choice(["S"] * 6 + ["s in S minus heard"])
-    return f"{count} of Ack({rng.choice(['round', 'round', '_', '1'])}, v) from {senders} as votes"
+    return f"{count} of Ack({rng.choice(['self.round', '== round', '_', '1'])}, v) from {senders} as votes"
 
 
 def _handlers(rng, rounds, servers):
@@ -215,7 +215,7 @@ def _process(rng, rounds, servers):
         f"{_quorum(rng, servers)} {{ let best = {rng.choice(RESULTS + AGREED)}\n got := best }}"
     ]
     if rng.random() < 0.2:
-        arms = ["Ack(round, v) { got := v + 1 }"]
+        arms = ["Ack(self.round, v) { got := v + 1 }"]
     arms += rng.sample(["timeout { phase := 0 }", "Nack(n) { got := n }"], rng.choice([0, 0, 1, 2]))
     yield f"process {{\nwhile round < {rounds} {{\nround := min(2, round + 1)"
     yield rng.choice(["", "phase := 1"])

@@ -113,7 +113,7 @@ def write_waiting_servers(rng):
     copy = "send Copy(request) to Backup.1"
     serve = rng.choice(
         (
-            f"{copy}; receive {{ Copied(request) {{ last := request }} }}",
+            f"{copy}; receive {{ Copied(== request) {{ last := request }} }}",
             f"{copy}; receive {{ Copied(n) {{ last := n }} timeout {{ skip }} }}",
             f"{copy}; await copied == request",
             f"{copy}; lock turn {{ await copied != 0; last := request }}",

@@ -193,8 +193,7 @@ class Outline:
     def _foreign_names(self) -> set[str]:
         """The instances of components and the imported procedures, whose code is not examined."""
         imported = re.findall(r"\b(?:proc|use) (\w+)", self.imported)
-        named_imports = (one.name.text for one in self.find(ast.ImportFile) if one.name)
-        return {*self.list_names(ast.Use), *imported, *named_imports}
+        return {*self.list_names(ast.Use), *imported}
 
     @cached_property
     def variables(self) -> set[str]:

@@ -103,7 +103,7 @@ def _list_other_tests(handler: ast.Handler, test: ast.Node) -> list[ast.Node]:
 
 
 def compare_in_pattern(outline: Outline) -> Iterator[Change]:
-    """`on M(t) when t == term` becomes `on M(term) { let t = term }`, if no other test reads `t`."""
+    """`on M(t) when t == term` becomes `on M(== term) { let t = term }`, if no other test reads `t`."""
     for handler, field, test, (case, *more) in _list_tested_fields(outline):
         others, value = _list_other_tests(handler, test), case.value.span.text
         if more or case.index is not None or field.ident.text in list_words(*others):
@@ -112,7 +112,7 @@ def compare_in_pattern(outline: Outline) -> Iterator[Change]:
         if is_used and value not in outline.variables:
             continue  # the `let` could not infer the type of `none` or of a member of two enums
         yield [
-            replace_node(field, value),
+            replace_node(field, f"== {value}"),
             set_guard(handler, [one.span.text for one in others]),
             begin_block(handler.body, [f"let {field.ident.text} = {value}"] * is_used),
         ]
@@ -140,7 +140,7 @@ def write_alternatives(outline: Outline) -> Iterator[Change]:
 
     Nothing else may read the field, except a first `let` that selects a component by the same test:
     `on M(e) when e.0 == at or e.1 == at { let x = if e.0 == at then e.1 else e.0 }` becomes
-    `on M((at, x) | (x, at))`.
+    `on M((== at, x) | (x, == at))`.
     """
     for handler, field, test, cases in _list_tested_fields(outline):
         name, others = field.ident.text, _list_other_tests(handler, test)
@@ -148,7 +148,7 @@ def write_alternatives(outline: Outline) -> Iterator[Change]:
         readers = (*others, *(one for one in handler.body.items if one is not let))
         if len(cases) < 2 or name in list_words(*readers):
             continue
-        parts = [{case.index: case.value.span.text} for case in cases]
+        parts = [{case.index: f"== {case.value.span.text}"} for case in cases]
         if let:
             for known, chosen in zip(parts, (let.value.yes, let.value.no), strict=True):
                 known.setdefault(chosen.number, let.names[0].text)
@@ -191,6 +191,10 @@ class _Alternative:
         match part:
             case ast.Name(ast.Ident("_")):
                 pass
+            case ast.Compared(value):
+                compared = self._names.get(value.span.text, value.span.text)
+                self._tests.append(f"{own} == ({compared})")
+                self._edits.append(replace_node(part, own))
             case ast.Name() if is_open and written not in self._names:
                 self._names[written] = own
                 self._edits.append(replace_node(part, own))
@@ -233,6 +237,9 @@ def remove_alternatives(outline: Outline) -> Iterator[Change]:
         inner, field = list_bound(outline, found[0]), outline.new_name
         everywhere = list_bound(outline, handler.pattern)
         if any(everywhere.count(name) > inner.count(name) for name in inner):
+            continue
+        compared = list_words(*find_nodes(handler.pattern, ast.Compared))
+        if not compared.isdisjoint(everywhere):
             continue
         if not list_words(handler.sender).isdisjoint(inner):
             continue

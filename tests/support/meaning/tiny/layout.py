@@ -18,9 +18,7 @@ def lay_out(draft):
     if "in model" in facts:
         model, assumptions = _write_block("model chosen", [*assumptions, *parts["model"]]), []
     lines = [*system, *assumptions, *parts["check"]]
-    if "named import" in facts:
-        lines = [f"#> {line}" for line in lines]
-    elif "plain import" in facts:
+    if "import" in facts:
         lines = [*(f"#> {line}" for line in system), *assumptions, *parts["check"]]
     abstract = (f"#| {line}" for line in parts["abstract"])
     text = "\n".join([*lines, *parts["main"], *model, *abstract]) + "\n"

@@ -15,6 +15,7 @@ from dsmc.frontend.lower.recorders import note_recorders
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.scope import Corrected
 from dsmc.frontend.typecheck.traffic import inside
@@ -34,8 +35,8 @@ from dsmc.ir.system import NoDeadlock, Storage, System
 _OF_MEMBERS = ("deliver", "show", "apply")
 _CALLABLE = ast.Function | ast.Procedure
 _BUILT_IN = {word for _, word in WRITTEN} | {"get", "signed", "suspects"}
+_OF_CLOCKS = {"before", "concurrent", "merge", "tick"}
 _CONSTANTS_AND_TYPES = ast.Const | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role
-_VALUES = _CONSTANTS_AND_TYPES | ast.Variable | ast.Variant | ast.Message
 
 
 def compares_in_alternatives(job: Job, _: System) -> bool:
@@ -167,8 +168,7 @@ def has_quorum_of_nodes(job: Job, _: System) -> bool:
 def may_capture_name(job: Job, _: System) -> bool:
     """Return whether a name could be taken for one at the place where its declaration is used.
 
-    In earlier releases, members of the caller's role hid top-level names from a default or a top-level
-    procedure. A default, a constant or a type also saw the type parameters of the code that used it.
+    In earlier releases, a default, a constant or a type saw the type parameters of the code that used it.
     """
     nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
     if _selects_beyond_enum(nodes):
@@ -178,7 +178,7 @@ def may_capture_name(job: Job, _: System) -> bool:
     defaults = (node.default for node in nodes if isinstance(node, ast.Param) and node.default)
     in_defaults = (part for default in defaults for part in inside(default))
     used = {part.text for part in in_defaults if isinstance(part, ast.Ident)}
-    return bool(parameters & (declared | used)) or _has(job, Corrected.CAPTURED_NAME)
+    return bool(parameters & (declared | used))
 
 
 def _selects_beyond_enum(nodes: list[Node]) -> bool:
@@ -200,35 +200,14 @@ def _selects_beyond_enum(nodes: list[Node]) -> bool:
 def may_capture_imported_name(job: Job, _: System) -> bool:
     """Return whether a name in an imported file could mean something else than in the file alone.
 
-    That needs a named import or a component. It also needs a fault line in the import, or a shared name:
-    of a role's member and a top-level or built-in one, of two callees, or of two instances or imports.
+    That needs a component, and a name that a role's variable shares with a built-in member, or that two
+    callees share.
     """
     own_files = list(list_own_files(job))
     nodes = [node for parsed in own_files for node in inside(parsed.file)]
-    has_named_import = any(isinstance(node, ast.ImportFile) and node.name for node in nodes)
-    has_component = any(isinstance(node, ast.Component) for node in nodes)
-    if not (has_named_import or (has_component and len(own_files) > 1)):
+    if len(own_files) == 1 or not any(isinstance(node, ast.Component) for node in nodes):
         return False
-
-    imported = {name for parsed in own_files for name in parsed.imports.values()}
-    items = (item for file in own_files if file.source.name in imported for item in file.file.items)
-    if has_named_import and any(isinstance(item, ast.Faults) for item in items):
-        return True
-
-    if has_named_import and _shares_instance_name(nodes):
-        return True
-
-    top_level = [item for parsed in own_files for item in parsed.file.items]
-    members = [
-        member for item in top_level if isinstance(item, ast.Role) for member in item.members
-    ]
-    variables = _list_names(members, ast.Variable)
-    processes = {one.name.text for one in members if isinstance(one, ast.Process) and one.name}
-    variants = (node for node in nodes if isinstance(node, ast.Variant))
-    values = _list_names((*top_level, *variants), _VALUES)
-    if has_named_import and values & (variables | processes):
-        return True
-    if has_component and variables & {"finished", "index"}:
+    if _list_names(_list_role_members(nodes), ast.Variable) & {"finished", "index"}:
         return True
 
     names = Counter(node.name.text for node in nodes if isinstance(node, _CALLABLE))
@@ -238,12 +217,29 @@ def may_capture_imported_name(job: Job, _: System) -> bool:
     return any(count > 1 for count in names.values())
 
 
-def _shares_instance_name(nodes: list[Node]) -> bool:
-    """Is an instance named like an import, or like an instance of another component?"""
-    uses = {(node.name.text, node.component.text) for node in nodes if isinstance(node, ast.Use)}
-    imports = {node.name.text for node in nodes if isinstance(node, ast.ImportFile) and node.name}
-    names = Counter((*imports, *(name for name, _ in uses)))
-    return any(count > 1 for count in names.values())
+def unveils_name(job: Job, _: System) -> bool:
+    """Return whether code outside the roles has a bare name that a role's member has too.
+
+    Up to release 0.13.0 that meant the member, so a pattern compared with it, and a call reached it. Now
+    the pattern binds, and the call reaches a built-in function.
+    """
+    items = [item for parsed in list_own_files(job) for item in parsed.file.items]
+    members = _list_names(_list_role_members(items), ast.Variable | ast.Clock | _CALLABLE)
+    outside = (item for item in items if not isinstance(item, ast.Role | ast.Component))
+    for node in (node for item in outside for node in inside(item)):
+        match node:
+            case ast.Pattern() | ast.Sender(ast.Ident(), None):
+                names = [node.name] if isinstance(node, ast.Sender) else list_pattern_names(node)
+                if any(name and name.text in members for name in names):
+                    return True
+            case ast.Call(ast.Name(callee) | ast.Member(_, callee)) if callee.text in members:
+                if callee.text in _BUILT_IN | _OF_CLOCKS:
+                    return True
+    return False
+
+
+def _list_role_members(nodes: Iterable[Node]) -> list[Node]:
+    return [member for node in nodes if isinstance(node, ast.Role) for member in node.members]
 
 
 def _list_names(items: Iterable[Any], kinds: Any) -> set[str]:

@@ -1,11 +1,7 @@
-"""A user's declaration wins over the names that dsmc brings, so a new one breaks no spec."""
+"""A spec may declare the built-in names, and those of the clocks, which it never imports."""
 
 import pytest
 
-from dsmc import load
-from dsmc.base.diagnostics import Mistakes
-from dsmc.frontend.compile import compile_job
-from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.ir.ops import WRITTEN
 from dsmc.ir.text import RESERVED
 from tests.support.agreement import by_reference
@@ -19,9 +15,7 @@ BUILT_IN = {word for _, word in WRITTEN if word.isidentifier()} | {
     *("thread", "Thread", "network", "signed", "suspects", "enabled", "finished", "reverse"),
     *("keys", "get", "at", "throw"),
 }
-IN_PRELUDE = {
-    name for file in ("clocks.dsm", *STANDARD_FILES) for name in list_names(PRELUDE / file)
-}
+IN_PRELUDE = set(list_names(PRELUDE / "clocks.dsm"))
 NAMES = sorted((BUILT_IN | IN_PRELUDE) - set(RESERVED))
 #: Uses the clocks and the components, whose own code must keep its meaning.
 LIBRARY = """import "std/database.dsm"
@@ -66,53 +60,6 @@ def test_every_built_in_name_can_be_declared(lowered, place, declaration, claim)
     assert not by_reference(system).decided
 
 
-def test_a_component_wins_over_a_standard_one(checked):
-    own = "component Queue { const N = 7 }\nrole R { use q: Queue }\ninvariant won { q.N == 7 }"
-    assert words(checked(f'import "std/queue.dsm"\n{own}'))["won"] == "holds"
-
-
 def test_a_function_wins_over_a_clock_operation_that_also_fits(checked):
     text = "var c: lamport<3>\nfun tick(n: 0..3): 0..3 = 0\ninvariant won { c.tick() == 0 }"
     assert words(checked(text))["won"] == "holds"
-
-
-@pytest.fixture
-def shipped(spec):
-    """Copy a shipped spec, as `dsmc examples` does, and return the line that imports it."""
-
-    def copy(name, ending=""):
-        (path,) = (ROOT / "specs").rglob(f"{name}.dsm")
-        spec(path.read_text(encoding="utf-8") + ending, path.name)
-        return f'import "{path.name}"\n'
-
-    return copy
-
-
-def test_a_guarantee_may_repeat_that_of_a_shipped_spec(spec, shipped):
-    system = compile_job(*load(spec(shipped("sequential_store") + "guarantee linearizable(reg)")))
-    assert [p.name for p in system.properties].count("linearizable") == 1
-
-
-def test_a_shipped_spec_keeps_its_meaning_if_the_user_takes_its_names(checked, shipped):
-    line = shipped("std_rpc")
-    names = sorted(set(list_names(ROOT / "specs" / "std_rpc.dsm")) - {"rpc"})
-    alone = checked(line)
-    taken = checked(line + "\n".join(f"const {name} = 7" for name in names) + "\nvar n: 7..7")
-    assert taken.statistics.states == alone.statistics.states
-    assert words(checked(line + "invariant all_end { false }"))["all_end"] == "violated"
-
-
-def test_a_variable_of_the_user_does_not_capture_a_shipped_pattern(checked, shipped):
-    line = shipped("two_phase_commit")
-    assert checked(line + "var yes: bool").statistics.states == checked(line).statistics.states
-
-
-def test_a_name_in_two_of_the_users_files_is_still_an_error(spec, shipped):
-    with pytest.raises(Mistakes, match="declared twice"):
-        compile_job(*load(spec(shipped("std_rpc", "# changed\n") + "const RETRIES = 7")))
-
-
-def test_a_shipped_spec_sees_the_values_of_a_changed_one_that_it_imports(spec, shipped):
-    shipped("saga", "# changed\n")
-    system = compile_job(*load(spec(shipped("saga_ends"))))
-    assert "settled" in [prop.name for prop in system.properties]

@@ -1,0 +1,437 @@
+"""Walks the text of a spec: opens a namespace for each construct that binds, and resolves each use."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+from itertools import takewhile
+from typing import Any
+
+from dsmc.base.frozen import Node
+from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_clock_library, is_prelude
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.typecheck.resolver import errors
+from dsmc.frontend.typecheck.resolver.namespaces import (
+    ANY,
+    CALLED,
+    CASES,
+    DATA,
+    GENERIC,
+    STATE,
+    STEPS,
+    Declaration,
+    Namespace,
+)
+from dsmc.frontend.typecheck.resolver.patterns import PatternResolver
+from dsmc.frontend.typecheck.resolver.resolution import Clash, list_items
+from dsmc.frontend.typecheck.resolver.uses import UseResolver, split_words
+from dsmc.frontend.typecheck.traffic import children
+from dsmc.histories.declarations import judges_recoveries
+from dsmc.ir.faults import FAULTS, Takes
+
+_FAULT_TARGETS = ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Use | STEPS
+
+
+class CodeResolver(UseResolver):
+    """A name that is an `Ident` by itself selects a field or is a keyword, unless a case here says more."""
+
+    def resolve_files(self) -> None:
+        """Resolve all files. A standard component is resolved only when a `use` needs it."""
+        resolution = self.resolution
+        resolution.declare_files()
+        for parsed in resolution.files.values():
+            names = resolution.clocks if is_clock_library(parsed.source) else resolution.top
+            for item in list_items(parsed):
+                is_unneeded = isinstance(item, ast.Component) and is_prelude(parsed.source)
+                if not (is_unneeded or isinstance(item, ast.Model)):
+                    self.visit(item, names)
+
+    def enter_component(self, component: Declaration) -> Namespace:
+        """Return the members of a component, whose code is resolved the first time."""
+        if component.members is None:
+            self.resolution.declare_component(component)
+            assert component.members is not None
+            self._visit_all(children(component.node), component.members)
+        return component.members
+
+    def visit(self, node: Node | None, names: Namespace) -> None:
+        """Resolve all names in a node."""
+        match node:
+            case None | ast.Ident() | ast.Number():
+                pass
+            case ast.Name() | ast.Member():
+                self.use_value(node, names)
+            case ast.TypeName(name):
+                self.use(name, names)
+            case ast.Binary(left, _, right):
+                self.visit(left, names)
+                self.visit(right, names)
+            case ast.Call():
+                self._visit_call(node, names)
+            case ast.Block(items):
+                self._visit_sequence(items, names, node.span)
+            case _ if self._visit_binding(node, names) or self._visit_declaration(node, names):
+                pass
+            case _:
+                self._visit_references(node, names)
+
+    def _visit_all(self, nodes: Iterable[Node | None], names: Namespace) -> None:
+        for node in nodes:
+            self.visit(node, names)
+
+    # ------------------------------------------------------------ constructs that bind
+
+    def bind(self, idents: Iterable[ast.Ident], names: Namespace, construct: Node) -> None:
+        """Declare locals. `_` declares nothing."""
+        for name in idents:
+            if name.text != "_":
+                self.resolution.declare(name, name, names, construct)
+
+    def _bind_elements(
+        self, idents: Sequence[ast.Ident], domain: ast.Expr, names: Namespace, construct: Node
+    ) -> None:
+        """Declare locals that range over a domain, and note if that is the bag of a quorum."""
+        collections = self.use_value(domain, names).declarations
+        self.bind(idents, names, construct)
+        for bag in collections:
+            if getattr(bag.parent, "bound", None) is bag.node:
+                for name in (name for name in idents if name.text != "_"):
+                    self._get_declaration(name).quorum = bag.parent
+
+    def _visit_sequence(self, items: Iterable[Node], names: Namespace, region: Span) -> Namespace:
+        """Resolve statements, or the locals of a value. Each local is visible to the end of `region`."""
+        for item in items:
+            while isinstance(item, ast.Labelled):
+                item = item.statement
+            match item:
+                case ast.Let() | ast.LocalValue() | ast.LocalVariable():
+                    self._visit_all((getattr(item, "type", None), item.value), names)
+                    names = self.resolution.open(names, region._replace(start=item.span.end + 1))
+                    declared = (
+                        list_pattern_names(item) if isinstance(item, ast.Let) else [item.name]
+                    )
+                    self.bind(declared, names, item)
+                case ast.Pick(name, domain, where):
+                    names = self.resolution.open(names, item.span.to(region))
+                    self._bind_elements([name], domain, names, item)
+                    self.visit(where, names)
+                case _:
+                    self.visit(item, names)
+        return names
+
+    def _open_binders(
+        self, binders: Iterable[ast.Binder], names: Namespace, region: Span
+    ) -> Namespace:
+        names = self.resolution.open(names, region)
+        for binder in binders:
+            self._bind_elements(binder.names, binder.domain, names, binder)
+            self.visit(binder.where, names)
+        return names
+
+    def _visit_binding(self, node: Node, names: Namespace) -> bool:
+        """Resolve an expression or a statement that binds names. Return False for any other node."""
+        match node:
+            case ast.ValueWithLocals(locals_, value):
+                self.visit(value, self._visit_sequence(locals_, names, node.span))
+            case ast.Quantified(_, binders, body) | ast.Law(_, binders, body):
+                self.visit(body, self._open_binders(binders, names, node.span))
+            case (
+                ast.Fold(_, value, each)
+                | ast.SetComprehension(value, each)
+                | ast.SeqComprehension(value, each)
+                | ast.MapComprehension(value, each)
+            ):
+                inner = self._open_binders(each.binders, names, node.span)
+                self._visit_all((each.condition, value), inner)
+            case ast.ForStatement(name, domain, where, body):
+                inner = self.resolution.open(names, node.span)
+                self._bind_elements([name], domain, inner, node)
+                self._visit_all((where, body), inner)
+            case ast.Arm(pattern, code) | ast.StatementArm(pattern, code):
+                self.visit(code, PatternResolver(self, names, node).resolve_arm(pattern))
+            case ast.Handler() | ast.MessageArm() | ast.QuorumHandler() | ast.Collect():
+                self._visit_receiver(node, names)
+            case ast.LeadsTo(_, trigger, goal):
+                self._visit_leads_to(trigger, goal, names, node.span)
+            case _:
+                return False
+        return True
+
+    def _visit_receiver(self, node: ast.Receiver, names: Namespace) -> None:
+        self.visit(getattr(node, "threads", None), names)
+        if isinstance(node, ast.QuorumHandler | ast.Collect):
+            self._visit_count(node.count, names)
+        inner = PatternResolver(self, names, node).resolve_message(node.pattern, node.sender)
+        if bag := getattr(node, "bound", None):
+            self.bind([bag], inner, node)
+        self._visit_all((node.when, node.body), inner)
+
+    def _visit_count(self, count: ast.Count, names: Namespace) -> None:
+        """The words for the size of a quorum are keywords, so no value may have their names there."""
+        self.visit(count.number, names)
+        if count.number is None:
+            word = "all" if count.is_all else "quorum"
+        elif count.number == ast.Name(ast.Ident("majority")):
+            word = "majority"
+        else:
+            return
+        for value in names.find(word, DATA | ast.Function):
+            if not getattr(value.node, "parameters", ()):
+                self.resolution.clashes.append(Clash(value, None, count.span))
+
+    def _visit_leads_to(
+        self, trigger: ast.Expr, goal: ast.Expr, names: Namespace, region: Span
+    ) -> None:
+        """The `forall`s with which the trigger begins reach over the goal, which may use their names."""
+        shared: list[ast.Ident] = []
+        while isinstance(trigger, ast.Quantified) and trigger.word == "forall":
+            names = self._open_binders(trigger.binders, names, region)
+            shared += (name for binder in trigger.binders for name in binder.names)
+            trigger = trigger.body
+        self.visit(trigger, names)
+        self.begin_reading(shared)
+        self.visit(goal, names)
+
+    def begin_reading(self, bound: Iterable[ast.Ident]) -> None:
+        """Let expansion tell the type checker whether the code that follows uses these names."""
+        for name in bound:
+            if reference := self.resolution.references.get(id(name)):
+                self.resolution.bound.add(id(name))
+                reference.declarations[0].is_read = False
+
+    # ------------------------------------------------------------ declarations
+
+    def _visit_declaration(self, node: Node, names: Namespace) -> bool:
+        """Resolve a declaration that has a namespace of its own. Return False for any other node."""
+        match node:
+            case ast.Role(name, count, members):
+                self.visit(count, names)
+                inner = self._get_declaration(name).members
+                assert inner is not None
+                self._visit_all(members, inner)
+            case ast.Component(name):
+                self.enter_component(self._get_declaration(name))
+            case ast.Function() | ast.Procedure() | ast.Callback() | ast.Operation():
+                self._visit_routine(node, names)
+            case (
+                ast.Record(_, parameters)
+                | ast.TypeAlias_(_, parameters)
+                | ast.Object(_, parameters)
+            ):
+                inner = self.resolution.open(names, node.span)
+                self.bind(parameters, inner, node)
+                for member in getattr(node, "members", ()):
+                    if isinstance(member, ast.Variable):
+                        self.bind([member.name], inner, member)
+                self._visit_all(children(node), inner)
+            case ast.Param(_, of, default):
+                self.visit(of, names)
+                if default:
+                    self.visit(default, self.resolution.open(names, default.span, node))
+            case ast.Action() | ast.Timeout():
+                self.visit(getattr(node, "threads", None), names)
+                inner = self._open_binders(node.binders, names, node.span)
+                self._visit_all((node.when, node.body), inner)
+            case ast.FaultClause():
+                self._visit_fault(node, names)
+            case _:
+                return False
+        return True
+
+    def _get_declaration(self, name: ast.Ident) -> Declaration:
+        return self.resolution.references[id(name)].declarations[0]
+
+    def _visit_routine(
+        self, node: ast.Function | ast.Procedure | ast.Callback | ast.Operation, names: Namespace
+    ) -> None:
+        """The types and defaults of the parameters see only the type parameters."""
+        inner = self.resolution.open(names, node.span, node)
+        self.bind(getattr(node, "type_parameters", ()), inner, node)
+        answer = getattr(node, "answer", None)
+        parameters = (*node.parameters, answer) if answer else node.parameters
+        self._visit_all(parameters, inner)
+        for parameter in parameters:
+            self.bind([parameter.name], inner, parameter)
+        code = (part for part in children(node) if not isinstance(part, ast.Param | ast.Answer))
+        self._visit_all(code, inner)
+
+    def _visit_fault(self, clause: ast.FaultClause, names: Namespace) -> None:
+        """The condition of a fault also sees the members of its role, or the parts of its message."""
+        takes, words = _read_fault(clause)
+        references = [self.use_text(word, word.text, names, _FAULT_TARGETS) for word in words]
+        if takes is Takes.CODE:
+            for word in words:
+                self.note_selector(ast.Ident(word.text).at(word.span), STEPS)
+        self._visit_all(clause.parts, names)
+        if clause.when is None:
+            return
+
+        targets = [found for reference in references for found in reference.declarations]
+        visible: list[Declaration] = []
+        inner = self.resolution.open(names, clause.when.span, clause)
+        if takes is not Takes.MESSAGE:
+            roles = targets if takes is Takes.ROLE else self.resolution.top.list_own(ast.Role)
+            visible += (
+                one for role in roles if role.members for one in role.members.list_own(Node)
+            )
+        elif not (targets and all(isinstance(target.node, ast.Use) for target in targets)):
+            messages = [target.node for target in targets]
+            fields = (field for row in self.resolution.fields.values() for field in row)
+            visible += (field for field in fields if any(field.parent is one for one in messages))
+            ends = (ast.Ident(end) for end in ("from", "to"))
+            visible += (Declaration(end.text, end.span, end, inner, clause) for end in ends)
+        for declaration in visible:
+            inner.table.setdefault(declaration.name, []).append(declaration)
+        self.visit(clause.when, inner)
+
+    # ------------------------------------------------------------ references
+
+    def _visit_call(self, call: ast.Call, names: Namespace) -> None:
+        match call.function, call.arguments:
+            case ast.Member(node, ast.Ident("at")), (label,) if self._is_label(label, names):
+                self.visit(node, names)
+                self._select_expression(label, names, ast.Labelled)
+                return
+        self.use_expression(call.function, names, CALLED)
+
+        match call.function, call.arguments:
+            case ast.Name(ast.Ident("enabled")), (step,) if not names.find("enabled", CALLED):
+                self._select_expression(getattr(step, "function", step), names, STEPS)
+                self._visit_all(getattr(step, "arguments", ()), names)
+            case ast.Member(_, ast.Ident("finished")), (process,) if not names.find(
+                "finished", ast.Function
+            ):
+                self._select_expression(process, names, ast.Process)
+            case _:
+                self._visit_all(call.arguments, names)
+
+    def _is_label(self, e: Node, names: Namespace) -> bool:
+        """Is it a bare name, or one that an instance qualifies?"""
+        while isinstance(e, ast.Member) and not isinstance(e.of, ast.Name):
+            e = e.of
+        if isinstance(e, ast.Member) and isinstance(e.of, ast.Name):
+            return bool(names.find(e.of.ident.text, ast.Use))
+        return isinstance(e, ast.Name)
+
+    def _select_expression(self, e: Node, names: Namespace, kinds: Any) -> None:
+        if isinstance(e, ast.Name):
+            self.select(e.ident, names, kinds)
+        else:
+            self.use_expression(e, names, kinds)
+
+    def _visit_references(self, node: Node, names: Namespace) -> None:
+        """Resolve a node that binds nothing. Some have a name that is no expression."""
+        rest: Iterable[Node | None] = children(node)
+        match node:
+            case ast.NamedArgument(name) | ast.Update(name):
+                self.note_selector(name, ast.Param)
+            case ast.GenericType(name):
+                self.use_text(node, name, names, GENERIC)
+            case ast.Emit(event):
+                self.use(event, names, ast.EventDeclaration)
+            case ast.Sync(ast.Ident() as variable):
+                self.select(variable, names, STATE)
+            case ast.OnCommit(ast.Ident() as instance):
+                self.use(instance, names, ast.Use)
+            case ast.Event(_, path):
+                self._use_steps(path, names, ast.History)
+                rest = (*node.arguments, node.result)
+            case ast.ThrowStatement(ast.Name(error)):
+                self._check_error(error, names)
+            case ast.Catch(caught):
+                for error in (error.ident for error in caught if isinstance(error, ast.Name)):
+                    self._check_error(error, names)
+            case ast.Compared():
+                self.resolution.errors.append(errors.explain_stray_comparison(node))
+            case ast.Use(_, component):
+                self._visit_use(node, component, names)
+            case ast.History(_, of, start):
+                self._visit_history_type(of, names)
+                rest = [start]
+            case ast.Guarantee(name, (history, *words)) | ast.NoAnomaly(name, (history, *words)):
+                self.use_expression(history, names, ANY)
+                rest = words if isinstance(node, ast.Guarantee) and judges_recoveries(name) else ()
+            case ast.Side(role):
+                self.use(role, names)
+            case ast.Joint(listed) | ast.Servers(listed):
+                for name in listed:
+                    self.use(name, names)
+            case ast.Hide() | ast.Mapped():  # in `refines`, these name abstract variables
+                if isinstance(node, ast.Hide) and names.find_enclosing(ast.Component):
+                    for hidden in node.variables:
+                        self.use(hidden.items[0], names)
+                rest = [getattr(node, "value", None)]
+            case ast.Pattern(message):  # in a scenario
+                self.use_text(node, message, names, CASES)
+            case ast.TakesStep(_, ast.Ident() as label):
+                self.use(label, names, ast.Labelled)
+            case ast.Path() | ast.Dotted():
+                self._use_steps(node, names, _FAULT_TARGETS)
+        self._visit_all(rest, names)
+
+    def _check_error(self, name: ast.Ident, names: Namespace) -> None:
+        """No type tells an error of a component from a top-level one of the same name."""
+        visible = [
+            found for found in names.list_visible(name.text) if isinstance(found.node, ast.Variant)
+        ]
+        if visible and visible[0].home is not visible[-1].home:
+            self.resolution.clashes.append(Clash(visible[0], visible[-1], name.span))
+
+    def _visit_use(self, use: ast.Use, component: ast.Ident, names: Namespace) -> None:
+        if use.leader:
+            self.use(use.leader, names, ast.Use)
+        found = self.use(component, names, ast.Component).declarations
+        if not found:
+            known = self.resolution.top.list_own(ast.Component)
+            self.resolution.errors.append(errors.explain_unknown_component(component, known))
+            return
+        self.enter_component(found[0])
+        for constant in use.constants:
+            path = [use.name, *split_words(constant.name.text, constant.name.span)]
+            self.resolution.references[id(constant.name)], _ = self.use_path(path, names, ast.Const)
+
+    def _visit_history_type(self, of: Node, names: Namespace) -> None:
+        """The built-in objects, such as `commit`, are no names that a declaration could hide."""
+        name = of.name if isinstance(of, ast.TypeName) else of
+        text = name.text if isinstance(name, ast.Ident) else getattr(of, "name", "")
+        if isinstance(text, str) and names.find(text, ast.Object):
+            self.use_text(name, text, names, ast.Object)
+        self._visit_all(getattr(of, "arguments", ()), names)
+
+    def _use_steps(self, path: ast.Path | ast.Dotted, names: Namespace, kinds: Any) -> None:
+        """Resolve a path such as `Client.1.rpc.resend` or `c.register.write`.
+
+        Its first word gets the reference of its head, and a later word that of a member of an instance.
+        """
+        words = [word for word in path.items if isinstance(word, ast.Ident)]
+        leading = list(takewhile(lambda word: isinstance(word, ast.Ident), path.items))
+        head, length = self.use_path(words[: len(leading)], names, kinds)
+        self.resolution.references[id(words[0])] = head
+        rest = words[length:]
+        if head.names(ast.History) or not rest:
+            return
+        if len(rest) > 1 and names.find(rest[0].text, ast.Use):
+            self.resolution.references[id(rest[0])], _ = self.use_path(rest, names, STEPS)
+        else:
+            self.note_selector(rest[0], STEPS)
+
+
+def _read_fault(clause: ast.FaultClause) -> tuple[Takes, list[ast.Word]]:
+    """Return what a fault strikes, and its targets.
+
+    They follow its name and are separated by commas, so a target may be spelt like a keyword of faults.
+    """
+    words = [part for part in clause.parts if isinstance(part, ast.Word)]
+    texts = [word.text for word in words]
+    names = (name for name in FAULTS if texts[: len(name.split())] == name.split())
+    name = max(names, key=len, default="")
+    if not name or FAULTS[name].takes is Takes.NOTHING:
+        return Takes.NOTHING, []
+
+    targets = []
+    for index in range(len(name.split()), len(words), 2):
+        targets.append(words[index])
+        if texts[index + 1 : index + 2] != [","]:
+            break
+    return FAULTS[name].takes, targets

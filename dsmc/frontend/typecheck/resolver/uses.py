@@ -1,0 +1,281 @@
+"""Looks up one name in the text, which instances or an enum may qualify, and records what it means."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Any
+
+from dsmc.base.frozen import Node
+from dsmc.base.source import Span
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.resolver import errors
+from dsmc.frontend.typecheck.resolver.namespaces import (
+    ANY,
+    CALLED,
+    PER_NODE,
+    PROCEDURES,
+    STATE,
+    Declaration,
+    Namespace,
+    Reference,
+    clashes,
+)
+from dsmc.frontend.typecheck.resolver.resolution import Clash, Occurrence, Resolution
+from dsmc.ir.ops import WRITTEN, Form
+
+#: The built-in members of a node that a variable of its role may hide.
+OF_EVERY_NODE = ("finished", "index")
+#: What code can name without a declaration.
+BUILT_IN = {word for form, word in WRITTEN if form is Form.FUNCTION} | {
+    *("enabled", "network", "reverse", "signed", "suspects"),
+    *("Node", "bool", "mutex", "rwlock"),
+}
+
+
+class UseResolver:
+    """In its methods, `names` is the namespace of the text, and `kinds` the classes that fit there."""
+
+    def __init__(self, resolution: Resolution) -> None:
+        self.resolution = resolution
+
+    def visit(self, node: Node | None, names: Namespace) -> None:
+        """Resolve all names in a node."""
+        raise NotImplementedError
+
+    def enter_component(self, component: Declaration) -> Namespace:
+        """Return the members of a component."""
+        raise NotImplementedError
+
+    def use(self, name: ast.Ident, names: Namespace, kinds: Any = ANY) -> Reference:
+        """Resolve a name that stands by itself."""
+        reference = self.use_text(name, name.text, names, kinds)
+        if not reference.declarations:
+            self._check_unresolved(name, names, kinds)
+        elif _is_part_of_message(reference.declarations[0]):
+            self._check_ambiguity(name, reference.declarations[0], names)
+        return reference
+
+    def use_text(self, node: Node, text: str, names: Namespace, kinds: Any) -> Reference:
+        """Resolve the name with which a node begins, such as the `rpc.Call` of a pattern."""
+        words = split_words(text, node.span)
+        reference, length = self.use_path(words, names, kinds)
+        if length == len(words):
+            self.resolution.references[id(node)] = reference
+        elif reference.names(ast.Enum):
+            self._use_variant(reference, words[length])
+        return reference
+
+    def use_path(
+        self, words: Sequence[ast.Ident], names: Namespace, kinds: Any
+    ) -> tuple[Reference, int]:
+        """Resolve the leading instances of a path and the word after them. Also return their number."""
+        instances, members = self._follow_instances(words[:-1], names)
+        for word, instance in zip(words, instances, strict=False):
+            self._record(word, (instance,))
+
+        word = words[len(instances)]
+        if word is not words[-1]:
+            kinds |= ast.Enum
+        if not instances:
+            declarations = names.find(word.text, kinds)
+        elif members is None:
+            declarations = ()  # the unknown component has been reported
+        else:
+            # The type checker says what is wrong with a member of another kind.
+            declarations = members.find_own(word.text, kinds) or members.find_own(word.text, Node)
+            if not (declarations or self.resolution.is_broken(word.text)):
+                place = word.span if kinds is ast.Const else words[0].span.to(word.span)
+                error = errors.explain_missing_member(place, instances, members, word.text, kinds)
+                self.resolution.errors.append(error)
+        self._record(word, declarations)
+        return Reference(declarations, instances), len(instances) + 1
+
+    def select(self, name: ast.Ident, names: Namespace, kinds: Any) -> None:
+        """Resolve the name of a step, a label or a variable that may belong to any role.
+
+        The type checker finds it if it is not visible, except in a component, which must not see it.
+        """
+        if names.find(name.text, kinds) or names.find_enclosing(ast.Component):
+            self.use(name, names, kinds)
+        else:
+            self.note_selector(name, kinds)
+
+    def note_selector(
+        self, word: ast.Ident, kinds: Any, visible: tuple[Declaration, ...] = ()
+    ) -> None:
+        """Note the members of roles and the fields that a word may select. Only a type can decide."""
+        resolution = self.resolution
+        namesakes = (*resolution.members.get(word.text, ()), *resolution.fields.get(word.text, ()))
+        candidates = (*visible, *(found for found in namesakes if isinstance(found.node, kinds)))
+        if candidates:
+            resolution.occurrences.append(Occurrence(word.span, tuple(dict.fromkeys(candidates))))
+
+    def use_expression(self, e: Node, names: Namespace, kinds: Any) -> Reference:
+        """Resolve an expression that may name a declaration, and return its reference."""
+        match e:
+            case ast.Name(name):
+                return self.use(name, names, kinds)
+            case ast.Member():
+                return self._use_member(e, names, kinds)
+            case ast.Index(of, key):
+                self.visit(key, names)
+                indexed = self.use_value(of, names)
+                return indexed if indexed.names(ast.History) else Reference()
+        self.visit(e, names)
+        return Reference()
+
+    def use_value(self, e: Node, names: Namespace) -> Reference:
+        """Like `use_expression`, where an instance cannot stand."""
+        reference = self.use_expression(e, names, ANY)
+        if reference.names(ast.Use):
+            self.resolution.errors.append(errors.explain_instance_as_value(e.span))
+        return reference
+
+    def _use_member(self, e: ast.Member, names: Namespace, kinds: Any) -> Reference:
+        """Resolve `a.b`, where `a` is an instance, an enum, a node or any other value."""
+        words = [e.name]
+        receiver = e.of
+        while isinstance(receiver, ast.Member):
+            words.insert(0, receiver.name)
+            receiver = receiver.of
+
+        if isinstance(receiver, ast.Name):
+            instances, _ = self._follow_instances([receiver.ident, *words[:-1]], names)
+            if len(instances) == len(words):
+                return self._use_qualified(e, [receiver.ident, *words], names, kinds)
+        for start in range(len(words) - 1):  # as in `p.db.rows`, with the longest path first
+            path = words[start:]
+            instances, members = self._follow_instances(path[:-1], names)
+            if (
+                len(instances) == len(path) - 1
+                and members
+                and members.find_own(e.name.text, PER_NODE)
+            ):
+                self.visit(strip_members(e, len(path)), names)
+                return self._use_qualified(e, path, names, kinds)
+
+        qualifier = self.use_value(e.of, names)
+        if qualifier.names(ast.Enum) and self._use_variant(qualifier, e.name):
+            return Reference()
+        if not qualifier.names(ast.History):
+            self._use_selector(e, names, kinds)
+        return Reference()
+
+    def _use_qualified(
+        self, e: ast.Member, path: list[ast.Ident], names: Namespace, kinds: Any
+    ) -> Reference:
+        reference, _ = self.use_path(path, names, kinds)
+        self.resolution.references[id(e)] = reference
+        return reference
+
+    def _use_variant(self, enum: Reference, name: ast.Ident) -> bool:
+        """Resolve the `red` of `Color.red`. Return False if the enum has no such member."""
+        owner = enum.declarations[0]
+        namesakes = owner.home.find_own(name.text, ast.Variant)
+        variants = tuple(variant for variant in namesakes if variant.parent is owner.node)
+        if variants:
+            self._record(name, variants)
+            self.resolution.references[id(name)] = Reference(variants, enum.instances)
+        return bool(variants)
+
+    def _use_selector(self, e: ast.Member, names: Namespace, kinds: Any) -> None:
+        """Resolve the `b` of `a.b` as far as the text decides it. `a` is a value."""
+        name = e.name
+        own = names.find_enclosing(ast.Role | ast.Component)
+        component = names.find_enclosing(ast.Component)
+        is_each = component is not None and e.of == ast.Name(ast.Ident("each"))
+        is_own = isinstance(e.of, ast.OwnNode) or (is_each and kinds is CALLED)
+        if kinds is CALLED:
+            wanted = ast.Function | PROCEDURES if is_own else ast.Function
+        else:
+            wanted = STATE | ast.Param if kinds is ANY else kinds
+
+        meant = own.find_own(name.text, wanted) if own and (is_own or component) else ()
+        if meant and is_own:
+            self._record(name, meant)
+        else:
+            if kinds is CALLED:
+                meant = self._find_method(name.text, names, may_be_procedure=is_own and not own)
+            self.note_selector(name, wanted, meant)
+
+        is_hidden_from_component = component and (is_own or self._is_built_in(name.text, component))
+        if meant or kinds is CALLED or is_hidden_from_component:
+            self.resolution.references[id(name)] = Reference(meant)
+
+    def _find_method(
+        self, name: str, names: Namespace, *, may_be_procedure: bool
+    ) -> tuple[Declaration, ...]:
+        """In a top-level procedure, `self.p()` calls the procedure of whichever role runs it."""
+        members = self.resolution.members.get(name, ()) if may_be_procedure else ()
+        procedures = tuple(member for member in members if isinstance(member.node, PROCEDURES))
+        return procedures or names.find(name, ast.Function)
+
+    def _is_built_in(self, name: str, component: Namespace) -> bool:
+        """Is it a built-in member of nodes that no role hides in the files which a component sees?"""
+        files = {member.place.source for member in self.resolution.members.get(name, ())}
+        return name in OF_EVERY_NODE and files.isdisjoint(component.files or ())
+
+    def _follow_instances(
+        self, words: Sequence[ast.Ident], names: Namespace
+    ) -> tuple[tuple[Declaration, ...], Namespace | None]:
+        """Return the instances that the first words name, and the members of the last, if known."""
+        instances: list[Declaration] = []
+        members = None
+        for word in words:
+            if not instances:
+                found = names.find(word.text, ast.Use | ast.Param)
+            else:
+                found = members.find_own(word.text, ast.Use) if members else ()
+            if not (found and isinstance(found[0].node, ast.Use)):
+                break
+            instances.append(found[0])
+            components = found[0].home.find(found[0].node.component.text, ast.Component)
+            members = self.enter_component(components[0]) if components else None
+        return tuple(instances), members
+
+    def _record(self, word: ast.Ident, declarations: tuple[Declaration, ...]) -> None:
+        if declarations:
+            self.resolution.occurrences.append(Occurrence(word.span, declarations))
+        for declaration in declarations:
+            declaration.is_read = True
+
+    def _check_unresolved(self, name: ast.Ident, names: Namespace, kinds: Any) -> None:
+        """Report a member of a role that a top-level procedure or default writes without `self`."""
+        if name.text in BUILT_IN or names.find_enclosing(ast.Role | ast.Component):
+            return
+        if names.find_enclosing(ast.Procedure | ast.Param):
+            namesakes = self.resolution.members.get(name.text, ())
+            if members := [found for found in namesakes if isinstance(found.node, kinds)]:
+                self.resolution.bare_members.append(errors.explain_bare_member(name, members[0]))
+
+    def _check_ambiguity(self, name: ast.Ident, meant: Declaration, names: Namespace) -> None:
+        """The condition of a fault sees the fields and the ends of its message, which may have namesakes."""
+        for other in names.list_visible(name.text):
+            are_fields = isinstance(meant.node, ast.Param) and isinstance(other.node, ast.Param)
+            if other is not meant and not are_fields and clashes(meant, other):
+                self.resolution.clashes.append(Clash(meant, other, name.span))
+                return
+
+
+def _is_part_of_message(declaration: Declaration) -> bool:
+    return isinstance(declaration.node, ast.Param) or isinstance(
+        declaration.parent, ast.FaultClause
+    )
+
+
+def split_words(text: str, place: Span) -> list[ast.Ident]:
+    """Return the parts of a dotted name that is written at the beginning of a place."""
+    words = []
+    start = place.start
+    for word in text.split("."):
+        words.append(ast.Ident(word).at(Span(place.source, start, start + len(word))))
+        start += len(word) + 1
+    return words
+
+
+def strip_members(e: ast.Expr, count: int) -> ast.Expr:
+    """Return `a.b.c` without its last `count` words."""
+    for _ in range(count):
+        assert isinstance(e, ast.Member)
+        e = e.of
+    return e

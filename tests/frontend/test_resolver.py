@@ -1,0 +1,289 @@
+"""Where a name is visible, it has one meaning."""
+
+import random
+
+import pytest
+
+from dsmc import load
+from dsmc.base.diagnostics import Mistakes
+from dsmc.base.source import Source
+from dsmc.checker.checkpoints.corrections import list_corrections
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.prelude.components import STANDARD_FILES
+from dsmc.frontend.syntax.format import format_source
+from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.resolver import resolve
+from tests.support.common import ROOT, words
+from tests.support.generator import generate
+from tests.support.laws.renaming import Renamings, compare_renamed, rename_declarations
+from tests.support.laws.subject import Spec, open_subject
+from tests.support.meaning.assertions import assert_agrees
+from tests.support.meaning.rewrites import edit_text
+
+pytestmark = pytest.mark.verdicts
+
+SENDER = "message M(v: 0..2)\nrole S[2] { on start { send M(1) to R } }\n"
+
+
+def write_role(members, top_level=""):
+    return f"{SENDER}{top_level}\nrole R {{ var n: 0..2\n{members} }}"
+
+
+def list_errors(spec, text):
+    (job,) = load(spec(text))
+    return check_spec(job.files, job.instance).problems
+
+
+#: A spec, its error, and the new text of each edit.
+CLASHES = {
+    "an outer pattern": (
+        write_role("process { receive { M(v) { receive { M(v) { n := v } } } } }"),
+        "D203",
+        ["== v", "v2"],
+    ),
+    "the same pattern": (
+        write_role("on P(b, b) { skip }", "message P(l: bool, r: bool)"),
+        "D203",
+        ["== b", "b2"],
+    ),
+    "a variable": (write_role("on M(n) { skip }"), "D203", ["self.n", "n2"]),
+    "a constant": (write_role("on M(v) { n := v }", "const v = 1"), "D203", ["== v", "v2"]),
+    "a sender": (write_role("var p: S = S.1; on M from p { skip }"), "D203", ["self.p", "p2"]),
+    "a member of another enum": (write_role("on M(e) { n := e }", "enum E { e }"), "D203", ["e2"]),
+    "a quorum": (write_role("on 2 of M(v) { n := v; for v in 0..1 { n := v } }"), "D832", ["v2"]),
+    "a parameter": (
+        write_role("proc p(n: 0..1) { self.n := n }; on start { p(1) }"),
+        "D203",
+        ["n2"],
+    ),
+    "a type parameter": ("const N = 1\nfun f<N>(c: 0..N) = c", "D203", ["N2"]),
+    "a top-level variable": (
+        write_role("on M { n := 1 }", "ghost n: 0..2") + "\ninvariant i { R.n < n }",
+        "D203",
+        ["n2"],
+    ),
+    "an enum member": (write_role("on M { n := 1 }", "enum E { n }"), "D203", ["n2"]),
+    "a constant and an enum member": ("enum E { a }\nconst a = 1", "D202", ["a2"]),
+    "a function": (write_role("fun f() = 1; on M { n := f() }", "fun f() = 2"), "D203", ["f2"]),
+    "a procedure": (
+        write_role("proc p() { skip }; on M { p() }", "proc p() { skip }"),
+        "D203",
+        ["p2"],
+    ),
+    "a step": (write_role("action go { skip }", "action go { skip }"), "D203", ["go2"]),
+    "a component": (
+        "const K = 1\ncomponent C { const K = 2; var n: 0..K }\nrole R { use c: C }",
+        "D203",
+        ["K2"],
+    ),
+    "the library": ('import "std/database.dsm"\nconst serializable = 1', "D202", ["serializable2"]),
+    "leads to": (
+        "var n: 0..1\np: forall i in 0..1: n == i leads to exists i in 0..1: n != i",
+        "D203",
+        ["i2"],
+    ),
+    "quorum": (
+        write_role("on quorum of M { n := quorum }", "const quorum = 1"),
+        "D219",
+        ["quorum2"],
+    ),
+    "all": (write_role("var all: 0..2; on all of M { n := all }"), "D219", ["all2"]),
+    "majority": (
+        write_role("on majority of M { skip }", "const majority = 1"),
+        "D219",
+        ["majority2"],
+    ),
+    "to": (
+        write_role("on M { skip }", "var to: bool\nfaults { lose M when to == R.1 }"),
+        "D219",
+        ["to2"],
+    ),
+    "a field": (
+        write_role("on M { skip }", "const v = 1\nfaults { lose M when v == 1 }"),
+        "D219",
+        ["v2"],
+    ),
+    "no self": (write_role("on M { p() }", "proc p() { n := 1 }"), "D220", ["self.n"]),
+    "no self in a call": (
+        write_role("proc q() { skip }; on M { p() }", "proc p() { q() }"),
+        "D220",
+        ["self.q"],
+    ),
+    "no self in a default": (
+        write_role("on M { n := f() }", "fun f(a: 0..2 = n) = a"),
+        "D220",
+        ["self.n"],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CLASHES)
+def test_a_second_meaning_is_an_error_that_its_edits_mend(spec, name):
+    text, code, new_texts = CLASHES[name]
+    (error,) = list_errors(spec, text)
+    assert error.code == code
+    assert error.notes
+    assert [fix.edits[0][1] for fix in error.fixes] == new_texts
+    for fix in error.fixes:
+        edits = [(place.start, place.end, new) for place, new in fix.edits]
+        assert list_errors(spec, edit_text(text, edits)) == ()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "fun f(b: bool) = 1\nfun f(n: 0..1) = 2\nrole R { fun f(s: set<R>) = f(true) + f(0) }",
+        "enum A { x }\nenum B { x }\ncomponent C { enum D { x }; var d: D = x }\nrole R { use c: C }",
+        write_role("proc max() { n := 1 }; on M { max() }", "proc get() { skip }"),
+        "var x: bool\naction go { skip }\nscenario x { go }\nmodel x { }\nrecord P { x: bool }",
+        write_role(
+            "action put { let put = 1; n := put }", "enum Op { put2 }\ninvariant n2 { true }"
+        ),
+        write_role("on 2 of M(v) as values { n := max(v for v in values) }"),
+        "const quorum = 2\nvar all: bool\ninvariant i { all or quorum > 1 }",
+        "role R { var lamport: lamport<2>; timeout tick when lamport == 0 { lamport.tick() } }",
+    ],
+)
+def test_names_that_cannot_be_confused_may_be_equal(spec, text):
+    assert list_errors(spec, text) == ()
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "fun f(n: 0..1) = 1\nfun f(n: 0..2) = 2\nconst K = f(1)",
+        "fun f(r: R) = true\nrole R[2] { fun f() = false }\ninvariant i { R.1.f() }",
+        "enum E { busy }\ncomponent C { enum F { busy }; process { throw busy } }\nrole R { use c: C }",
+    ],
+)
+def test_a_use_that_fits_two_declarations_is_an_error(spec, text):
+    (error,) = list_errors(spec, text)
+    assert (error.code, len(error.notes)) == ("D219", 2)
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "on M(== wanted) { n := 1 }",
+        "on M(v: == wanted + 0 | 2) from == first { n := 1 }",
+        "on M(v) { match some(v) { some(== wanted) => { n := 1 } else => {} } }",
+        "on M(v) { n := match some(v) { some(self.wanted) => 1, else => 0 } }",
+        "on M(v) { n := match (v, wanted) { (w, == w) => 1, else => 0 } }",
+        "on M(v) { let it = some(wanted); match some(v) { == it => { n := 1 } else => {} } }",
+        "process { let w = wanted; receive { 2 of M(== w) { n := 1 } timeout {} } }",
+        "process { match some(1) { some(== wanted) => { n := 1 } else => {} } }",
+    ],
+)
+def test_a_comparison_matches_only_its_value(checked, code):
+    members = f"var wanted: 0..1 in 0..1\nvar first: S = S.1\n{code}"
+    text = (
+        write_role(members) + "\ninvariant only { R.n <= R.wanted }\nreachable ever { R.n == 1 }\n"
+    )
+    found = words(checked(text))
+    assert (found["only"], found["ever"]) == ("holds", "reachable")
+    assert code in format_source("spec.dsm", text)
+    assert_agrees(text)
+
+
+def test_a_comparison_stands_only_where_a_name_would_bind(spec):
+    assert [error.code for error in list_errors(spec, "const K = max(== 1, 2)")] == ["D109"]
+
+
+def test_a_top_level_procedure_reaches_its_role_through_self(checked):
+    procedure = "proc p() { self.n := self.one(); self.wait() }"
+    members = "fun one() = 1; proc wait() { await n == 1; n := 2 }; on M { p() }"
+    text = write_role(members, procedure) + "\nreachable ends { R.n == 2 }\nfinal { true }"
+    assert words(checked(text))["ends"] == "reachable"
+    assert_agrees(text)
+
+
+@pytest.mark.parametrize(
+    ("procedure", "member"),
+    [
+        ("receive { M(n) { y := n } }", ""),
+        ("y := max(0, 1)", "fun max(a: 0..1, b: 0..1) = 0"),
+        ("var c: lamport<2> = 0; c.tick(); y := c", "fun tick(k: 0..2) = k"),
+    ],
+)
+def test_a_top_level_procedure_does_not_see_the_role(spec, checked, procedure, member):
+    top_level = f"var y: 0..2\nproc p() {{ {procedure} }}\ninvariant stays {{ y == 0 }}"
+    text = write_role(f"process {{ p() }}\n{member}", top_level)
+    assert words(checked(text))["stays"] == "violated"
+    (job,) = load(spec(text))
+    assert "unveiled-name" in [found.name for found in list_corrections(job, compile_job(job))]
+
+
+@pytest.mark.parametrize("own_overload", ["", "fun tick(b: bool): bool = not b"])
+def test_a_component_does_not_see_the_importers_overload(spec, checked, own_overload):
+    code = "var c: lamport<3>; action go when c == 0 { c.tick() }; invariant stays { c == 0 }"
+    spec(f"{own_overload}\ncomponent C {{ {code} }}", "library.dsm")
+    text = 'import "library.dsm"\nfun tick(n: 0..3): 0..3 = n\nrole R { use k: C }'
+    assert words(checked(text))["k.stays"] == "violated"
+
+
+@pytest.mark.parametrize("claim", ["p.index == 0", "not p.finished", "self.index == 0"])
+def test_a_role_does_not_hide_a_built_in_member_from_a_component(spec, checked, claim):
+    body = f"process {{ skip }}; invariant claim {{ forall p in T: {claim} }}"
+    spec(f"component C<T> {{ {body} }}", "library.dsm")
+    role = "role R[2] { var index: 0..1 = 0; var finished: bool; use k: C<R> }"
+    assert words(checked(f'import "library.dsm"\n{role}'))["k.claim"] == "violated"
+
+
+def test_an_import_has_no_name(spec):
+    spec("const N = 1", "other.dsm")
+    with pytest.raises(Mistakes) as raised:
+        load(spec('import "other.dsm" as east { const N = 2 }\nconst M = east.N'))
+    (error,) = raised.value.diagnostics
+    assert "plain `import" in error.help
+    assert "`component`" in error.help
+
+
+@pytest.mark.parametrize("file", ["clocks.dsm", *STANDARD_FILES])
+def test_the_library_keeps_the_rule(file):
+    """Its clashes are not reported, for the sake of the earlier texts that checkpoints store."""
+    text = (ROOT / "dsmc/frontend/prelude" / file).read_text(encoding="utf-8")
+    resolution = resolve((parse(Source("as_a_user.dsm", text)),))
+    clashing = {clash.inner.name for clash in resolution.clashes}
+    assert clashing <= {"leave"}  # see `UsedComponent.qualify`
+
+
+# ---------------------------------------------------------------- the law
+
+VOTES = """message Vote(yes: bool)
+role Shard[2] { on start { send Vote(self.index == 0) to Coordinator } }
+role Coordinator {
+  var commits: bool = true
+  process {
+    receive { Vote(first) from Shard.1 { receive { Vote(second) from Shard.2 { commits := second } } } }
+  }
+}
+invariant kept { Coordinator.commits }
+"""
+
+
+def test_no_renaming_changes_a_verdict():
+    with open_subject(Spec("votes", VOTES)) as subject:
+        renamings = Renamings(subject.job)
+        assert len(renamings.pairs) > 50
+        for pair in renamings.pairs:
+            outcomes = list(compare_renamed(subject, renamings.rename(*pair), pair[1]))
+            assert all(outcome.agrees for outcome in outcomes), outcomes
+
+
+def test_the_law_notices_a_name_that_compares():
+    compared = VOTES.replace("Vote(second)", "Vote(== first)").replace("second", "first")
+    with open_subject(Spec("votes", VOTES)) as subject:
+        assert not all(outcome.agrees for outcome in compare_renamed(subject, compared, ""))
+
+
+@pytest.mark.parametrize("source", ["two_phase_commit", "std_retry", 1, 2])
+def test_a_sample_of_renamings_changes_no_verdict(source):
+    if isinstance(source, str):
+        text = (ROOT / "specs" / f"{source}.dsm").read_text(encoding="utf-8")
+    else:
+        text = generate(source).text
+    with open_subject(Spec(str(source), text)) as subject:
+        outcomes = list(rename_declarations(subject, random.Random(1)))
+    assert outcomes
+    assert not [outcome for outcome in outcomes if outcome.differences]

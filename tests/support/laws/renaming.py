@@ -1,0 +1,118 @@
+"""The law that no verdict depends on a name: a renaming keeps every verdict, or the spec is rejected.
+
+The resolver says which words are the uses of a declaration. If a new name captured other words, or lost
+some of its own, the system would change without an error.
+
+The language itself gives two renamings a meaning, so they are left out. In a pattern, a capitalised name
+and a member of an enum compare, while other names bind. And a spec may take the name of a built-in function
+or of a clock's, which all its calls then mean.
+"""
+
+from __future__ import annotations
+
+import re
+
+from dsmc import Mistakes
+from dsmc.frontend.compile import compile_job
+from dsmc.frontend.prelude.library import is_clock_library
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.resolver import resolve
+from dsmc.frontend.typecheck.resolver.namespaces import ANY, CALLED, CASES, STATE, STEPS
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN
+from dsmc.ir.ops import WRITTEN
+from dsmc.search.native.checkpoint.systems import hash_system
+from tests.support.laws.law import AGREES, Law, confirm, differ
+from tests.support.laws.rewriting import join_assertions
+from tests.support.laws.subject import list_verdicts
+from tests.support.meaning.rewrites import edit_text
+
+#: Names that mean something in one place only, without a declaration.
+_KEYWORDS = {"all", "from", "majority", "quorum", "to"}
+_BUILT_IN = BUILT_IN | {word for _, word in WRITTEN} | {"at", "finished", "get", "keys"}
+_RENAMINGS_PER_SPEC = 12
+
+
+class Renamings:
+    """The pairs of a declaration in the main file of a job and a new name for it."""
+
+    def __init__(self, job):
+        resolution = resolve(job.files)
+        self._source = job.files[-1].source
+        self._places = {}
+        uncertain = set()
+        for place, declarations in resolution.occurrences:
+            for declaration in declarations:
+                self._places.setdefault(declaration, set()).add(place)
+                if len(declarations) > 1 or place.source is not self._source:
+                    uncertain.add(declaration)
+
+        every = list(self._places)
+        names = {declaration.name for declaration in every} | set(resolution.fields) | _KEYWORDS
+        of_clocks = {one.name for one in every if is_clock_library(one.place.source)}
+        self._in_use = (_BUILT_IN | of_clocks) & set(re.findall(r"\w+", self._source.text))
+        self._bound = {one.name for one in every if one.may_compare}
+        self._cases = {one.name for one in every if isinstance(one.node, CASES)}
+        own = (one for one in every if one not in uncertain and one.place.source is self._source)
+        self.pairs = [
+            (declaration, name)
+            for declaration in own
+            if isinstance(declaration.node, ANY | STEPS)
+            for name in sorted(names - {declaration.name})
+            if not self._has_meaning(declaration, name)
+        ]
+
+    def _has_meaning(self, declaration, name):
+        if name in self._in_use and isinstance(declaration.node, CALLED | STATE | ast.Const):
+            return True
+        compares = isinstance(declaration.node, CASES) or name[0].isupper()
+        if compares and name in self._bound:
+            return True
+        return declaration.may_compare and (name in self._cases or name[0].isupper())
+
+    def rename(self, declaration, name):
+        """Return the text in which a declaration and its uses have the name."""
+        edits = [(place.start, place.end, name) for place in self._places[declaration]]
+        return edit_text(self._source.text, edits)
+
+
+def compare_renamed(subject, text, detail):
+    """Yield the outcomes for a renamed text. An equal system needs no search."""
+    try:
+        system = compile_job(subject.load(text))
+    except Mistakes:
+        yield AGREES
+        return
+    if hash_system(system) == hash_system(compile_job(subject.job)):
+        yield AGREES
+        return
+
+    # The names of some properties contain that of a history or an instance, but their order stays.
+    expected = join_assertions(subject.verdicts)
+    found = join_assertions(list_verdicts(subject.check(text)))
+    if len(found) != len(expected):
+        yield differ("other properties", detail)
+        return
+    for (name, verdict), renamed in zip(expected.items(), found.values(), strict=True):
+        yield confirm(renamed, verdict, f"{name} {detail}")
+
+
+def rename_declarations(subject, rng):
+    """Half of the new names are the spec's own, which are far fewer than the library's."""
+    renamings = Renamings(subject.job)
+    words = set(re.findall(r"\w+", subject.text))
+    for is_own in (True, False):
+        pairs = [pair for pair in renamings.pairs if (pair[1] in words) == is_own]
+        for declaration, name in rng.sample(pairs, min(len(pairs), _RENAMINGS_PER_SPEC // 2)):
+            detail = f"with `{name}` for the `{declaration.name}` of line {declaration.place.line}"
+            yield from compare_renamed(subject, renamings.rename(declaration, name), detail)
+
+
+LAWS = (
+    Law(
+        "renaming",
+        "Renaming a declaration to any other name keeps every verdict, or gives an error.",
+        rename_declarations,
+        rate=0.3,
+        reads_traces=False,
+    ),
+)
