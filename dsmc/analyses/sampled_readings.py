@@ -13,10 +13,11 @@ from dsmc.checker.expectations import is_accepted
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import rename_result
 from dsmc.engine.outcome import Verdict
-from dsmc.frontend.compile import executable, unchosen
+from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import find_all_readings
+from dsmc.frontend.variants import derive
 from dsmc.ir.history import Promise
 
 
@@ -26,7 +27,8 @@ class SampledReadings:
     def __init__(self, job: Job, properties: tuple[str, ...]) -> None:
         self._job = job
         self._program = unchosen(job)
-        owners = {promise.property for promise in executable(self._program, properties).promises}
+        selected = derive(job, properties=properties or None).program
+        owners = {promise.property for promise in selected.promises}
         self._readings = [
             stated
             for stated in find_all_readings(self._program)
