@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 
 from dsmc.base.frozen import replace
 from dsmc.checker.results import Result
@@ -32,8 +32,8 @@ class KnownResults:
         self.inspect: Callable[[Result], None] = lambda _: None
         #: Is called after each new verdict, if the check may end early.
         self.on_verdict: Callable[[], None] | None = None
-        #: The properties that stand for readings (see `readings.sharing`), and are not shown.
-        self.shared_readings: frozenset[str] = frozenset()
+        #: The properties that stand for readings, which are not announced (see `map_shared_parts`).
+        self.shared_readings: Mapping[str, tuple[str, ...]] = {}
 
     def begin(self, system: System) -> None:
         """Record the system whose properties are checked."""

@@ -1,4 +1,4 @@
-"""Stricter readings share the search of their guarantee, and only their proofs are taken from it."""
+"""Stricter readings share the search of their guarantee."""
 
 import pytest
 
@@ -61,6 +61,7 @@ def test_a_violated_reading_gets_its_run(run, text):
     report = run(text)
     assert list_words(report.results[-2:]) == [("atomicity", "holds"), ("no_blocking", "violated")]
     assert report.result("no_blocking").trace
+    assert has_second_system(report) == (text is STUCK_VOTER)
 
 
 def test_the_readings_of_a_violated_guarantee_keep_no_search_going(run):

@@ -86,8 +86,8 @@ class _Decider:
         self.report = report
         #: The results so far, by the names of the readings.
         self.decided: dict[str, Result] = {}
-        #: The parts of readings that the main search has proved, and those that are also never stuck.
-        self._shared = {result.name: result for result in report.shared_proofs}
+        #: The parts of readings that the main search has decided, and those that are never stuck.
+        self._shared = {result.name: result for result in report.shared_results}
         self._never_stuck: set[str] = set()
         #: The properties and readings that hold, so that their own readings are due.
         self._holding = {result.name for result in report.results if _is_proved(result)}
@@ -99,10 +99,13 @@ class _Decider:
         """
         stuck = [stated for stated in readings if stated.word == STUCK]
         others = [stated for stated in readings if stated.word != STUCK]
-        shared = [stated for stated in self._list_due(others) if self._is_shared(stated)]
-        self._decide_stuck_states(self._list_due(stuck), shared)
-        proved = self._list_due([stated for stated in shared if self._needs_no_search(stated)])
-        self._record(proved, [self._shared[self._list_parts(stated)[0]] for stated in proved])
+        # A violation comes first, since it limits the work on the rest.
+        self._record_shared(
+            stated for stated in others if self._get_shared_verdict(stated) is Verdict.VIOLATED
+        )
+        holding = [stated for stated in others if self._get_shared_verdict(stated) is Verdict.HOLDS]
+        self._decide_stuck_states(self._list_due(stuck), self._list_due(holding))
+        self._record_shared(filter(self._needs_no_search, others))
 
         if not (self.report.statistics.applied or self.report.statistics.stopped):
             # In a larger system, one reading could prevent the reductions that another needs.
@@ -110,16 +113,28 @@ class _Decider:
         for stated in sorted(others, key=lambda stated: not stated.can_share):
             self._decide([stated], self._search_alone)
 
-    def _list_parts(self, stated: StatedReading) -> Sequence[str]:
-        assert stated.promise is not None
-        return list_properties(self._program, stated.promise)
+    def _record_shared(self, readings: Iterable[StatedReading]) -> None:
+        due = self._list_due(list(readings))
+        self._record(due, list(filter(None, map(self._get_shared_result, due))))
 
-    def _is_shared(self, stated: StatedReading) -> bool:
-        """Return whether the main search has proved a reading, apart from stuck states."""
-        return all(name in self._shared for name in self._list_parts(stated))
+    def _get_shared_result(self, stated: StatedReading) -> Result | None:
+        """Return what the main search has decided about a reading, which leaves out stuck states."""
+        assert stated.promise is not None
+        parts = [self._shared.get(name) for name in list_properties(self._program, stated.promise)]
+        for part in parts:
+            if part is None or part.verdict is Verdict.VIOLATED:
+                return part
+        return parts[0]
+
+    def _get_shared_verdict(self, stated: StatedReading) -> Verdict:
+        result = self._get_shared_result(stated)
+        return result.verdict if result else Verdict.UNKNOWN
 
     def _needs_no_search(self, stated: StatedReading) -> bool:
-        """Return whether a shared reading is also proved for the runs that never come to rest."""
+        """Return whether a shared reading is violated, or also proved for runs that never come to rest."""
+        verdict = self._get_shared_verdict(stated)
+        if verdict is not Verdict.HOLDS:
+            return verdict is Verdict.VIOLATED
         forbids_stuck_states = self._choose_progress(stated).progress is ProgressForm.NEVER_STUCK
         return not forbids_stuck_states or stated.name in self._never_stuck
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from dsmc.base.frozen import replace
 from dsmc.checker.expectations import is_accepted
 from dsmc.checker.options import Report
@@ -13,12 +15,12 @@ from dsmc.frontend.readings import StatedReading
 from dsmc.ir.history import STUCK
 
 
-def set_readings_aside(report: Report, names: frozenset[str]) -> Report:
-    """Take the shared readings out of the results of a report, and keep those that hold for later."""
+def set_readings_aside(report: Report, names: Container[str]) -> Report:
+    """Take the shared readings out of the results of a report, and keep the decided ones for later."""
     own = tuple(result for result in report.results if result.name not in names)
     shared = (result for result in report.results if result.name in names)
-    proved = tuple(result for result in shared if result.verdict is Verdict.HOLDS)
-    return replace(report, results=own, shared_proofs=proved)
+    decided = tuple(result for result in shared if result.verdict is not Verdict.UNKNOWN)
+    return replace(report, results=own, shared_results=decided)
 
 
 def list_failed_readings(report: Report) -> list[Result]:

@@ -1,12 +1,7 @@
 """Lets stricter readings share the search of their guarantees.
 
-They join the spec's system as further guarantees, which spares a correct design a second search. Only their
-proofs are used. Most violations of a reading follow from one of its guarantee, and are not worth explaining.
-So `decide` gives a reading that is not proved here a system of its own, if its guarantee holds.
-
-A step is progress if it changes the state, which includes the observers. Example: a timeout only records
-`s.begin`, which `exactly_once` ignores and its reading does not. The reading would turn that into a step, and
-so change what `next`, fairness and rest mean for the spec's own properties. Such a spec shares nothing.
+They join the spec's system as further guarantees, which spares it a second search. Their results are set
+aside until `decide` knows which guarantees hold. A reading that stays open gets a system of its own there.
 """
 
 from __future__ import annotations
@@ -57,7 +52,7 @@ def share_readings(job: Job, options: Options) -> JobVariant | None:
 def _may_add_progress(variant: JobVariant) -> bool:
     """Return whether the added observers might make a step count for one of the spec's own properties."""
     system = variant.system
-    shared = list_shared_names(variant)
+    shared = map_shared_parts(variant)
     added = {
         observer.variable for observer in system.observers if observer.promise.property in shared
     }
@@ -66,7 +61,13 @@ def _may_add_progress(variant: JobVariant) -> bool:
     return may_count_as_progress(added, system.actions, own, network)
 
 
-def list_shared_names(variant: JobVariant) -> frozenset[str]:
-    """Return the properties that `share_readings` has added to a variant."""
-    parts = (list_properties(variant.program, promise) for promise in variant.guarantees)
-    return frozenset(name for names in parts for name in names)
+def map_shared_parts(variant: JobVariant) -> dict[str, tuple[str, ...]]:
+    """Map each property that `share_readings` has added to those whose runs explain its violation too."""
+    added = {promise.property for promise in variant.guarantees}
+    causes: dict[str, tuple[str, ...]] = {}
+    for stated in find_all_readings(unchosen(variant.job)):
+        if stated.promise is not None and stated.name in added:
+            parts = list_properties(variant.program, stated.promise)
+            for position, name in enumerate(parts):
+                causes.setdefault(name, (*stated.requires, *parts[:position]))
+    return causes

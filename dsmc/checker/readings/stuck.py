@@ -112,7 +112,7 @@ def decide_stuck_states(
 
 
 def _search(check: CheckContext, report: Report, question: StuckQuestion) -> dict[str, _Answer]:
-    further = {result.name: result for result in report.shared_proofs}
+    further = {result.name: result for result in report.shared_results}
     answers = {}
     for name, answer in find_stuck_states(check, question, list_holding).items():
         if name in further:  # unless it is proved, it gets a search of its own
