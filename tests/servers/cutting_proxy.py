@@ -28,6 +28,12 @@ class Proxy(ThreadingTCPServer):
         #: The connections to the server stay open, so that a request can arrive late.
         self.upstreams = []
 
+    def server_close(self):
+        for upstream in self.upstreams:
+            with upstream, suppress(OSError):
+                upstream.shutdown(socket.SHUT_RDWR)
+        super().server_close()
+
 
 class _Handler(BaseRequestHandler):
     def handle(self):
@@ -57,15 +63,17 @@ class _Handler(BaseRequestHandler):
 
 
 @contextmanager
-def run_cutting_proxy(server_port):
-    with Proxy(server_port) as proxy:
-        thread = threading.Thread(target=proxy.serve_forever, kwargs={"poll_interval": 0.02})
+def serve_in_thread(server):
+    """Yield a server of the module `socketserver` while it runs, and then close it."""
+    with server:
+        thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.02})
         thread.start()
         try:
-            yield proxy
+            yield server
         finally:
-            proxy.shutdown()
+            server.shutdown()
             thread.join()
-            for upstream in proxy.upstreams:
-                with upstream, suppress(OSError):
-                    upstream.shutdown(socket.SHUT_RDWR)
+
+
+def run_cutting_proxy(server_port):
+    return serve_in_thread(Proxy(server_port))

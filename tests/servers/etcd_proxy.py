@@ -1,10 +1,10 @@
 """A proxy on loopback that never passes on the replies of etcd."""
 
 import json
-import threading
-from contextlib import contextmanager, suppress
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
+from tests.servers.cutting_proxy import serve_in_thread
 from tests.servers.etcd_client import HOST, EtcdError, post
 
 
@@ -31,13 +31,5 @@ class _Handler(BaseHTTPRequestHandler):
             self.server.forward_held()
 
 
-@contextmanager
 def run_proxy(etcd_port, is_late):
-    with Proxy(etcd_port, is_late) as proxy:
-        thread = threading.Thread(target=proxy.serve_forever, kwargs={"poll_interval": 0.02})
-        thread.start()
-        try:
-            yield proxy
-        finally:
-            proxy.shutdown()
-            thread.join()
+    return serve_in_thread(Proxy(etcd_port, is_late))
