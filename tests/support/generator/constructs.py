@@ -460,10 +460,10 @@ def add_nested_pattern(draft):
     add_member(
         draft,
         f"on {kind}(some((some(X), _))) {{ @int := X }}",
-        f"on {kind}(some((some(X), Y))) from Y when X > @int {{ @int := X; $step }}",
-        f"on {kind}(some((@option | none, _))) {{ $step }}",
+        f"on {kind}(some((some(X), == Y))) from Y when X > @int {{ @int := X; $step }}",
+        f"on {kind}(some((== @option | none, _))) {{ $step }}",
         f"on {draft.choose('12')} of {kind}(some((some(X), _))) {{ @int := X }}",
-        f"on {draft.choose('12')} of {kind}(some((some(@int), _))) {{ $step }}",
+        f"on {draft.choose('12')} of {kind}(some((some(== @int), _))) {{ $step }}",
         f"process {{ receive {{ {kind}(some((some(X), _))) {{ $step; @int := X }} timeout {{ skip }} }} }}",
         role=receiver,
     )
