@@ -108,6 +108,7 @@ UNREAD = {
     "Count": {"is_lowered"},
     "Many": {"items"},
     "Assumption": {"description"},
+    "Describe": {"library"},
     "Procedure": {"is_hidden", "is_callback", "is_handler", "is_hook"},
     "Variable": {"is_hidden"},
     "Timer": {"is_hidden"},

@@ -5,8 +5,8 @@ const N = 2
 enum Color { red, green }
 symbols Value[2]
 record Cell { value: option<Value>, version: 0..2 = 0 }
-record Pair<T> { a: T, b: T }
-type Grid<K> = map<0..K, bool>
+record Pair<Half> { a: Half, b: Half }
+type Grid<LAST> = map<0..LAST, bool>
 record Way { to: 0..3 = 0, until: 0..3 = 0 }
 var way: Way = Way()
 var i: 0..3 = 0
