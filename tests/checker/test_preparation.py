@@ -130,7 +130,7 @@ role Client {
     for i in 1..2 {
       n := i
       broadcast Ask(n) to Server
-      receive { 2 of Ack(PATTERN) from Server { done += PATTERN }  timeout { } }
+      receive { 2 of Ack(== PATTERN) from Server { done += PATTERN }  timeout { } }
     }
   }
   EXTRA

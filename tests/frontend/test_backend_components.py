@@ -136,10 +136,10 @@ def test_a_response_with_fields_is_not_taken_for_a_message(spec):
     ("handler", "runs"),
     [
         ("on M from p in Node", True),
-        ("on M from peers", True),
+        ("on M from self.peers", True),
         ("on M from p in peers minus {A.1}", False),
         ("on 1 of M from Node", True),
-        ("on all of M from peers", False),
+        ("on all of M from self.peers", False),
         ("on majority of M from p in peers", False),
     ],
 )

@@ -112,12 +112,12 @@ reachable thrown { seen == 5 }"""
 @pytest.mark.parametrize(
     ("sender", "count"),
     [
-        ("leader", 1),
-        ("nobody", 0),
-        ("known", 1),
+        ("self.leader", 1),
+        ("self.nobody", 0),
+        ("self.known", 1),
         ("others", 2),
         ("P.2", 1),
-        ("peers", 2),
+        ("== peers", 2),
         ("self", 1),
     ],
 )
@@ -248,7 +248,7 @@ def test_formatting_keeps_the_forms():
         ("D204", "enum L { nil, cons(tail: L) }"),
         ("D301", "role B { start { send noop to self } }"),
         ("D313", "fun f(e: E) = match e { noop => 0 }"),
-        ("D301", "role B { on M from x { skip } }"),
+        ("D301", "role B { on M from == x { skip } }"),
         ("D301", "var m: partial_map<bool, bool> = [1: true]"),
         ("D301", "var s: set<0..9999>; action a { s += true }"),
         ("D307", "invariant i { max((x, true), (x, false)).1 }"),

@@ -570,7 +570,7 @@ THREADS = "process w[2] { let k = 1 - w; skip; receive { Ack(== k) { got[w] := t
         ("var got: map<0..1, bool>", THREADS, "C.1.got[0] and C.1.got[1]"),
         (
             "var t: 0..2 = 0",
-            "on Ack(t) { t += 1 }; timeout up when t == 1 { t := 2 }",
+            "on Ack(self.t) { t += 1 }; timeout up when t == 1 { t := 2 }",
             "C.1.t == 2",
         ),
     ],

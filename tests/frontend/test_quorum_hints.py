@@ -9,10 +9,10 @@ from dsmc.base.diagnostics import Mistakes
 @pytest.mark.parametrize(
     ("fields", "value", "help"),
     [
-        ("n, v", "max(a.v for a in answers)", "itself a value of `v`"),
-        ("n, v", "answers.v", "itself a value of `v`"),
+        ("self.n, v", "max(a.v for a in answers)", "itself a value of `v`"),
+        ("self.n, v", "answers.v", "itself a value of `v`"),
         ("i, v", "max(a.v for a in answers)", "a tuple `(i, v)`"),
-        ("n, _", "max(a.v for a in answers)", "a sender"),
+        ("self.n, _", "max(a.v for a in answers)", "a sender"),
     ],
 )
 def test_the_help_names_the_elements(lowered, form, fields, value, help):

@@ -382,7 +382,7 @@ def test_a_quorum_and_a_handler_of_a_counted_message_may_bind_the_same_name(chec
 
 @pytest.mark.parametrize(
     ("senders", "fewest"),
-    [("VOTERS", 2), ("members", 2), ("p in {A.1, A.2, B.1}", 2), ("everyone", 3)],
+    [("VOTERS", 2), ("self.members", 2), ("p in {A.1, A.2, B.1}", 2), ("self.everyone", 3)],
 )
 def test_a_quorum_counts_only_the_roles_in_its_set(checked, senders, fewest):
     report = checked(f"""message Ack

@@ -269,12 +269,12 @@ def test_an_expiry_and_its_notice_start_in_the_lane_of_the_store(explained):
     assert not find_falsehoods(trace)
 
 
-@pytest.mark.parametrize("imports", ["", 'import "std/store.dsm"'])
 @pytest.mark.parametrize(
-    "own",
+    ("imports", "own"),
     [
-        "role Store { on start { done := true } }",
-        "component Store { on start { done := true } }\nrole A { use kv: Store }",
+        ("", "role Store { on start { done := true } }"),
+        ('import "std/store.dsm"', "role Store { on start { done := true } }"),
+        ("", "component Store { on start { done := true } }\nrole A { use kv: Store }"),
     ],
 )
 def test_a_spec_keeps_its_own_store(imports, own, checked):

@@ -279,7 +279,10 @@ MEMBERS = [
         "history k: kv<0..3, bool>\nguarantee linearizable(k)\nguarantee available(k)\n"
         "guarantee convergent(k)",
     ),
-    ("", "history l: lock\nhistory c: counter = 2\nhistory jobs: queue<0..3>\nhistory e: set<bool>"),
+    (
+        "",
+        "history l: lock\nhistory c: counter = 2\nhistory jobs: queue<0..3>\nhistory e: set<bool>",
+    ),
     (
         "process two[2] { begin c.cas(none, 2); end c.cas -> true }",
         "history c: cas_register<0..3> = 1\nguarantee available(c, majority)",

@@ -15,7 +15,6 @@ from dsmc.frontend.typecheck.interfaces import describe_operations, is_public
 from dsmc.frontend.typecheck.resolver.namespaces import DATA, STATE, Declaration, Namespace
 from dsmc.frontend.typecheck.resolver.resolution import Clash, Resolution
 
-_ARMS = ast.Arm | ast.StatementArm
 _QUORUMS = ast.QuorumHandler | ast.Collect
 
 
