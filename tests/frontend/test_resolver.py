@@ -131,6 +131,11 @@ def test_a_second_meaning_is_an_error_that_its_edits_mend(spec, name):
         assert list_errors(spec, edit_text(text, edits)) == ()
 
 
+def test_assigning_to_a_hidden_variable_is_no_second_error(spec):
+    (error,) = list_errors(spec, write_role("on M(n) { n := 0 }"))
+    assert error.code == "D203"
+
+
 @pytest.mark.parametrize(
     "text",
     [

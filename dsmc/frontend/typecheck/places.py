@@ -42,6 +42,8 @@ def _named(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr | None:
     if ident.text in env.mutable:
         return replace(env.names[ident.text]).at(ident.span)
     if ident.text in env.names:
+        if ident.text in scope.forgiven:
+            return None  # it may hide the variable that is meant, and that has been reported
         scope.problems.add(
             "D321",
             ident.span,
