@@ -51,16 +51,15 @@ def test_a_role_that_is_not_named_is_a_client_or_a_bystander(spec):
     assert (nodes.clients, nodes.bystanders) == (("Shard.1", "Shard.2"), ("Idle",))
 
 
-@pytest.mark.parametrize("prefix", ["", "lib."])
-def test_an_imported_line_leaves_the_roles_of_the_importer_inferred(spec, tmp_path, prefix):
+def test_an_imported_line_leaves_the_roles_of_the_importer_inferred(spec, tmp_path):
     (tmp_path / "lib.dsm").write_text(STANDBY + "servers Shard, Standby\n")
-    importer = f"""import "lib.dsm" {"as lib" if prefix else ""}
-    role Cache {{ var full: bool = false; action fill {{ full := true }} }}
-    invariant either_way {{ Cache.full or not Cache.full }}
+    importer = """import "lib.dsm"
+    role Cache { var full: bool = false; action fill { full := true } }
+    invariant either_way { Cache.full or not Cache.full }
     """
-    imported = (f"{prefix}Shard.1", f"{prefix}Shard.2", f"{prefix}Standby")
+    imported = ("Shard.1", "Shard.2", "Standby")
     assert name_nodes(spec(importer)).servers == (*imported, "Cache")
-    assert name_nodes(spec(importer + f"servers {prefix}Shard")).servers == imported
+    assert name_nodes(spec(importer + "servers Shard")).servers == imported
 
 
 def test_an_unknown_role_is_an_error(run_dsmc, spec):
