@@ -115,7 +115,7 @@ def test_random_runs_reach_the_end_of_an_exchange_that_any_step_may_abort(spec):
 def test_unused_handlers_come_from_the_cache(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(SHADOWED))
-    assert "handler never ran: B on Append(term)" in run_dsmc("check", path).stdout
+    assert "handler never ran: B on Append(self.term)" in run_dsmc("check", path).stdout
     (report,) = json.loads(run_dsmc("check", path, "--json").stdout)
     assert ([one["line"] for one in report["unused_handlers"]], report["attempts"]) == ([9], [])
 

@@ -154,7 +154,7 @@ def test_every_report_has_the_clauses_also_from_the_cache(run_dsmc, tmp_path, mo
     assert {clause["name"]: clause["verdict"] for clause in clauses} == BOTH_VIOLATED
 
     (tmp_path / "s.dsm").write_text(SPLIT + "model m { expect all hold }")
-    assert "Split decision" in run("test s.dsm --sarif found.sarif", 1)
+    assert "Split decision" in run("test s.dsm --keep-going --sarif found.sarif", 1)
     assert "Clauses: ac1 violated, ac2 holds" in (tmp_path / "found.sarif").read_text()
 
 
