@@ -220,9 +220,15 @@ def test_vacuity_in_a_smaller_instance_is_stated(run, spec):
 
 def test_a_smaller_instance_names_the_properties_that_hold(run, spec):
     path = spec(DIGITS + DEEP + "invariant broken { side < 1 }")
-    assert "\n    deep holds with -D DIGITS=3" in run(path, *FLAGS).stdout
-    (report,) = json.loads(run(path, *FLAGS, "--json").stdout)
+    assert "\n    deep holds with -D DIGITS=3" in run(path, *FLAGS, "--keep-going").stdout
+    (report,) = json.loads(run(path, *FLAGS, "--keep-going", "--json").stdout)
     assert report["smaller_instances"][0]["holding"] == ["deep"]
+
+
+def test_no_smaller_instance_follows_an_unexpected_violation(run, spec):
+    path = spec(DIGITS + DEEP + "invariant broken { side < 1 }")
+    (report,) = json.loads(run(path, *FLAGS, "--json").stdout)
+    assert not report["smaller_instances"]
 
 
 def test_the_first_violation_is_enough_even_after_a_limit(spec):
