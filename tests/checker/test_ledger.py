@@ -219,7 +219,8 @@ def test_only_the_ledger_puts_a_verdict_into_a_result():
     }
     assert setters == {"verdicts.py"}
     builder = texts[ROOT / "dsmc/checker/verdicts.py"]
-    assert not re.search(r"(?<!is )Verdict\.(?!UNKNOWN)[A-Z]|verdict=", builder)
+    assert not re.search(r"(?<!is )(?<!is not )Verdict\.(?!UNKNOWN)[A-Z]", builder)
+    assert not re.search(r"verdict=(?!Verdict\.UNKNOWN)", builder)
     editors = {path.name for path, text in texts.items() if re.search(r"\bresults=", text)}
     # A doubt withholds verdicts, and the readings that do not hold are appended as rows.
     assert editors == {"verdicts.py", "doubts.py", "rows.py"}

@@ -11,8 +11,7 @@ from collections.abc import Iterator, Sequence
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options
-from dsmc.checker.results import Result
-from dsmc.checker.review.hazards.pitfalls import confirm
+from dsmc.checker.review.hazards.pitfalls import WrittenVerdict, confirm
 from dsmc.checker.review.hazards.searches import Searches
 from dsmc.checker.review.set_order import suspect_loops
 from dsmc.checker.run.runner import Runner
@@ -34,7 +33,7 @@ def doubt_added_guarantees(job: Job, holding: Sequence[Promise]) -> Iterator[Dia
     suspects += suspect_loops(job, None)
 
     names = (name for promise in holding for name in list_properties(unchosen(job), promise))
-    known = [Result(Invariant(name, TRUE), Verdict.HOLDS) for name in names]
+    known = [WrittenVerdict(Invariant(name, TRUE), Verdict.HOLDS) for name in names]
     check = CheckContext(job, Options(), Runner(Limits()))
     searches = Searches(check, is_decisive=True, guarantees=holding)
     yield from confirm(suspects, known, searches)
