@@ -55,7 +55,7 @@ def test_presumed_abort_passes(run_dsmc, spec):
 
 def test_a_stated_ac5_requires_a_decision_of_a_shard_that_never_voted(spec):
     stated = "guarantee atomic_commit(k, ac5)\nguarantee no_blocking(k)"
-    found = words(check(*load(spec(PRESUMED_ABORT + stated))))
+    found = words(check(*load(spec(PRESUMED_ABORT + stated)), Options(keep_going=True)))
     assert (found["atomic_commit_ac5"], found["no_blocking"]) == ("violated", "holds")
 
 
@@ -82,5 +82,5 @@ def test_only_the_form_with_recovered_covers_a_restarted_voter(spec, reductions)
 )
 def test_a_line_that_accepts_another_excuse_gets_its_replacement(spec, text, advice):
     model = "model m { expect atomicity excuses atomic_commit_ac5 }"
-    *_, surprise = check(*load(spec(text + model))).surprises
+    *_, surprise = check(*load(spec(text + model)), Options(keep_going=True)).surprises
     assert advice in surprise.found

@@ -13,7 +13,6 @@ from dsmc.ir.ops import RangeError
 from dsmc.ir.system import Storage, Transition
 from tests.reference import Unsupported, expressions, liveness, properties
 from tests.reference.dispatch import EXPRESSIONS, list_children
-from tests.reference.scopes import Scope
 from tests.reference.values import list_elements
 from tests.support.laws.evidence import require
 from tests.support.laws.following import log_contexts
@@ -61,7 +60,6 @@ def find_properties(run):
 
 @functools.lru_cache(maxsize=16)
 def _list_property_contexts(run, number):
-    """A node has the name that the main file gives it, even in the property of an imported file."""
     follower, found = run.follower, []
     now, earlier = (follower.list_views(max(n, 0)) for n in (number, number - 1))
     for state, before in product(now, earlier if isinstance(run.prop, Transition) else [None]):
@@ -70,16 +68,7 @@ def _list_property_contexts(run, number):
                 for context in properties.list_contexts(code):
                     _evaluate_parts(code.node, context._replace(state=state, before=before), run)
         found += (one._replace(state=state) for one in contexts)
-    main = follower.spec.scope
-    return found + [
-        one._replace(scope=_widen(one.scope, main)) for one in found if one.scope.file is not main
-    ]
-
-
-def _widen(scope, main):
-    return Scope(
-        scope.spec, scope, names={n: one for n, one in main.names.items() if not scope.find(n)}
-    )
+    return found
 
 
 def _evaluate_parts(node, context, run):
