@@ -145,7 +145,8 @@ class _Slicer:
             init=self._prune(system.init),
             actions=tuple(replace(a, body=self._prune(a.body)) for a in self._list_kept_actions()),
             channels=tuple(name for name in system.channels if name in self.relevant),
-            observers=tuple(o for o in system.observers if o.variable in self.relevant),
+            # The observer of a history that no code records has no variable, but properties still ask it.
+            observers=tuple(o for o in system.observers if o.variable not in left_out),
         )
         return Slice(rest, left_out)
 
