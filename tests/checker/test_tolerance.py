@@ -248,7 +248,8 @@ def test_nothing_follows_from_unknown_and_a_timeout_is_retried(spec, is_time):
         results = tuple(Result(r.prop, Verdict.UNKNOWN, note=note) for r in report.results)
         return replace(report, results=results, statistics=replace(report.statistics, stopped=note))
 
-    _, profiles = analyse(spec(RETRY), "lose at most 3", checker=give_up_once)
+    options = replace(PLAIN, limits=Limits(seconds=600))
+    _, profiles = analyse(spec(RETRY), "lose at most 3", options, give_up_once)
     assert profiles["heard"].smallest == ((2,),)
     assert profiles["heard"].unknown == (() if is_time else ((1,),))
     assert profiles["bounded"].largest == (((3,),) if is_time else ((2,),))
