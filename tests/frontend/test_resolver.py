@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from dsmc import load
+from dsmc import SpecError, check, load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.checker.checkpoints.corrections import list_corrections
@@ -293,3 +293,106 @@ def test_a_sample_of_renamings_changes_no_verdict(source):
         outcomes = list(rename_declarations(subject, random.Random(1)))
     assert outcomes
     assert not [outcome for outcome in outcomes if outcome.differences]
+
+
+MAX = "fun max(a: 0..3, b: 0..3): 0..3 = 0"
+MAX_PROCEDURE = "proc max(a: 0..3, b: 0..3): 0..3 { return 0 }"
+#: A spec in which a use could reach the namesake of what it means, and the error.
+NAMESAKES = {
+    "a procedure in a guard": (
+        write_role(f"{MAX_PROCEDURE}; action a when max(1, 2) == 0 {{ skip }}"),
+        "D209",
+    ),
+    "a procedure like a clock's": (
+        "var c: lamport<1>\nproc tick(n: 0..1): 0..1 { return n }\naction a when tick(c) == 0 {}",
+        "D209",
+    ),
+    "a variant": ("enum Op { max(a: 0..3, b: 0..3) }\nconst K = max(1, 2) == max(2, 1)", "D219"),
+    "a member in a type": (write_role(f"{MAX}; var k: 0..max(1, 2)"), "D219"),
+    "a member in a use": (
+        write_role(f"{MAX}; use c: C {{ const K = max(1, 2) }}", "component C { const K = 0 }"),
+        "D219",
+    ),
+    "a member of another role": (
+        f"var n: 0..3\nproc p() {{ n := self.max(1, 2) }}\nrole A {{ {MAX_PROCEDURE} }}\n"
+        "role B { action a { p() } }",
+        "D219",
+    ),
+    "a function like `at`": (
+        write_role("fun at(k: 0..1) = n == k; process { one: skip }", "const one = 1")
+        + "\ninvariant i { R.at(one) }",
+        "D219",
+    ),
+    "a label like a message": (
+        "proc p() { M: skip }\nconst v = 0\n"
+        + write_role("on M {}", "faults { lose M when v == 0 }"),
+        "D219",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", NAMESAKES)
+def test_no_use_reaches_a_namesake_silently(spec, name):
+    text, code = NAMESAKES[name]
+    assert {error.code for error in list_errors(spec, text)} == {code}
+
+
+def test_a_built_in_function_stays_where_its_namesake_cannot_be_meant(checked):
+    text = """enum Op { max(a: 0..3, b: 0..3) }
+    var n: 0..3
+    proc min(k: 0..3) { n := max(k, 1); n := min(n, 3) }
+    action a { min(2) }
+    invariant stays { n != 2 }"""
+    assert words(checked(text))["stays"] == "violated"
+
+
+@pytest.mark.parametrize(
+    ("code", "declaration", "errors"),
+    [
+        ("c := max(1, 2)", MAX, ["D219"]),
+        ("c := max(1, 2)", MAX_PROCEDURE, ["D219"]),
+        ("c.tick()", "fun tick(n: 0..3): 0..3 = n", ["D219"]),
+        ("c.tick()", "fun tick(b: bool): bool = b", []),
+        ("c := if tick(true) then 1 else 2", "fun tick(b: bool): bool = b", []),
+    ],
+)
+def test_an_importer_replaces_no_built_in_function(spec, code, declaration, errors):
+    spec(f"var c: lamport<3>\naction a {{ {code} }}", "library.dsm")
+    found = list_errors(spec, f'import "library.dsm"\n{declaration}')
+    assert [error.code for error in found] == errors
+
+
+@pytest.mark.parametrize(
+    ("top_level", "members"),
+    [
+        (
+            "component C { record P { k: 0..3 = max(1, 2) } }",
+            f"use c: C; {MAX}; action a {{ n := c.P().k }}",
+        ),
+        ("fun f<n>(k: 0..n, d: 0..n = n) = d", "action a { n := f(n) }"),
+    ],
+)
+def test_a_default_does_not_see_the_role(spec, checked, top_level, members):
+    text = write_role(members, top_level) + "\ninvariant stays { R.n != 2 }"
+    assert words(checked(text))["stays"] == "violated"
+    (job,) = load(spec(text))
+    assert "unveiled-name" in [found.name for found in list_corrections(job, compile_job(job))]
+
+
+@pytest.mark.parametrize(
+    ("code", "namesake"),
+    [
+        ("match some(1) { some(TOP) => {} none => {} }", "const TOP = 1"),
+        ("match inner.last { some(ok) => {} none => {} }", "const ok = 1"),
+        ("match inner.last { some(ok) => { inner.last := some(ok) } none => {} }", ""),
+    ],
+)
+def test_a_name_that_looks_like_a_value_is_reported_despite_a_namesake(spec, code, namesake):
+    inner = "component Inner { enum Status { ok, bad }; var last: option<Status> }"
+    spec(f"{inner}\ncomponent C {{ use inner: Inner; action a {{ {code} }} }}", "library.dsm")
+    (job,) = load(
+        spec(f'import "library.dsm"\n{namesake}\nrole R {{ use c: C }}\ninvariant i {{ true }}')
+    )
+    with pytest.raises(SpecError) as raised:
+        check(job)
+    assert "D828" in [error.code for error in raised.value.diagnostics]

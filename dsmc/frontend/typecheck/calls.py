@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
+from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -23,7 +24,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
-from dsmc.frontend.typecheck.expansion.markers import RestrictedName
+from dsmc.frontend.typecheck.expansion.markers import MemberName, RestrictedName
 from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
@@ -89,22 +90,21 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
             return _record(scope, name, node, e, env, hint)
     if isinstance(hint, t.Message) and hint.name and name in dict(t.cases(hint)):
         return variant(scope, hint, ident, e.arguments, env)
-    if functions.candidates(scope, ident, env):
-        return functions.call(scope, ident, e.arguments, env, e.span)
+    if isinstance(ident, MemberName) and not _is_member(scope, name, env):
+        return _refuse_member(scope, ident, env)
+
     word = ir_names.written(name)  # a built-in has a suffix if it has a namesake
-    if (Form.FUNCTION, word) in WRITTEN:
+    options = functions.candidates(scope, ident, env)
+    is_function = bool(options) or (Form.FUNCTION, word) in WRITTEN
+    procedure = procedures.find(scope, name, env)
+    if procedure and (procedure.result or not is_function):
+        return _refuse_procedure(scope, ident, procedure)
+    if is_function and hint is None:
+        _check_variant_namesakes(scope, ident, len(e.arguments))
+    if options:
+        return functions.call(scope, ident, e.arguments, env, e.span)
+    if is_function:
         return _call_built_in(scope, word, e, env)
-    if procedure := procedures.find(scope, name, env):
-        text, help = "is a procedure and returns no value", "declare its result: `proc name(…): T`"
-        if procedure.result:
-            text = "is a procedure and cannot be called here"
-            other = scope.suggest_variables(name) if procedure.is_hidden else "; or make it a `fun`"
-            help = (
-                f"call it in a statement of its own, `let value = {name}(…)`,"
-                f" inside an `if` if it must not always run{other}"
-            )
-        scope.problems.add("D209", ident.span, f"`{name}` {text}", help=help)
-        return POISON
     if enum := names.find_enum(scope, ident, hint):
         return variant(scope, enum, ident, e.arguments, env)
     if word == "reverse" and len(e.arguments) == 1:  # last, because specs may declare the name
@@ -123,6 +123,55 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     help = _as_function(scope, name, e, env) or a_function(name)
     scope.unknown(name, ident.span, "function", known, help=help)
     return POISON
+
+
+def _is_member(scope: Scope, name: str, env: Env) -> bool:
+    return env.role is not None and name in scope.role_members.get(env.role.name, {})
+
+
+def _refuse_member(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
+    """Report a call of a role's member from code that this role does not run."""
+    name = ident.text
+    owners = (f"`{role}`" for role, own in scope.role_members.items() if name in own)
+    caller = f"the role `{env.role.name}`" if env.role else env.mode.value
+    message = f"`{name}` is a member of {' and '.join(owners)}, so {caller} cannot call it"
+    help = "if you mean the function outside the roles, rename the member"
+    scope.problems.add("D219", ident.span, message, help=help)
+    return POISON
+
+
+def _refuse_procedure(scope: Scope, ident: ast.Ident, procedure: ast.Procedure) -> x.Expr:
+    """Report a call of a procedure in an expression, from which it could not be moved out."""
+    name = ident.text
+    text, help = "is a procedure and returns no value", "declare its result: `proc name(…): T`"
+    if procedure.result:
+        text = "is a procedure and cannot be called here"
+        other = scope.suggest_variables(name) if procedure.is_hidden else "; or make it a `fun`"
+        help = (
+            f"call it in a statement of its own, `let value = {name}(…)`,"
+            f" inside an `if` if it must not always run{other}"
+        )
+    scope.problems.add("D209", ident.span, f"`{name}` {text}", help=help)
+    return POISON
+
+
+def _check_variant_namesakes(scope: Scope, ident: ast.Ident, count: int) -> None:
+    """Report a call of a built-in function with `count` arguments that could also construct a variant."""
+    name = ident.text
+    if name in scope.forgiven:
+        return
+    for enum, _ in scope.members.get(name, ()):
+        declared = scope.declared.get(enum)
+        cases = declared.node.members if declared and isinstance(declared.node, ast.Enum) else ()
+        for case in cases:
+            if case.name.text == name and functions.takes(case.fields, count):
+                help = (
+                    f"write `{enum}.{name}(…)` for the variant, or rename it to call the function"
+                )
+                notes = (Note(case.name.span, f"`{name}` is declared here"),)
+                scope.problems.add(
+                    "D219", ident.span, f"`{name}` is ambiguous", help=help, notes=notes
+                )
 
 
 def _as_function(scope: Scope, name: str, e: ast.Call, env: Env) -> str:

@@ -14,6 +14,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.expansion.markers import RestrictedName
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN
 from dsmc.frontend.typecheck.scope import (
     Env,
     Mode,
@@ -22,6 +23,7 @@ from dsmc.frontend.typecheck.scope import (
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
+from dsmc.ir.ops import WRITTEN, Form
 from dsmc.ir.system import Function
 from dsmc.ir.types import Type
 
@@ -29,6 +31,8 @@ if TYPE_CHECKING:
     from dsmc.frontend.typecheck.generics import Bindings
 
 Arguments: TypeAlias = "tuple[ast.Expr | ast.NamedArgument, ...]"
+#: What code can call without a declaration, apart from the library of clocks.
+_BUILT_IN = BUILT_IN | {word for form, word in WRITTEN if form is Form.METHOD} | {"get"}
 
 
 class Candidate(Frozen):
@@ -71,13 +75,13 @@ def has(scope: Scope, role: Type, name: str, count: int) -> bool:
     members = scope.role_members.get(role.name, {}) if isinstance(role, t.Role) else {}
     declared = members.get(name)
     node = declared.node if declared is not None else None
-    return isinstance(node, ast.Function) and takes(node, count)
+    return isinstance(node, ast.Function) and takes(node.parameters, count)
 
 
-def takes(node: ast.Function, count: int) -> bool:
-    """Can a function be called with so many arguments?"""
-    needed = sum(param.default is None for param in node.parameters)
-    return needed <= count <= len(node.parameters)
+def takes(parameters: tuple[ast.Param, ...], count: int) -> bool:
+    """Can a function or a variant with these parameters be called with so many arguments?"""
+    needed = sum(param.default is None for param in parameters)
+    return needed <= count <= len(parameters)
 
 
 def call(
@@ -107,6 +111,10 @@ def call(
     if fitting:
         option, bindings = fitting[0]
         _check_unique(scope, [option for option, _ in fitting], span)
+        if not option.role and _is_unseen(scope, option.node, span):
+            of_library = [other for other in options if is_prelude(other.node.span.source)]
+            if name in _BUILT_IN or _list_fitting(scope, of_library, args):
+                _report_capture(scope, option.node, span)
         return _applied(scope, option, bindings, args, written, at or env, span)
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
     wanted = " or ".join(_signature(o.node) for o in options)
@@ -143,6 +151,27 @@ def _check_unique(scope: Scope, fitting: list[Candidate], span: Span) -> None:
         message = f"`{name}` is ambiguous"
         notes = tuple(Note(option.node.name.span, "this function fits") for option in fitting)
         scope.problems.add("D219", span, message, help="rename one of the functions", notes=notes)
+
+
+def check_capture(scope: Scope, procedure: ast.Procedure, call: Span) -> None:
+    """Report a procedure that takes the place of a built-in function in a file that does not import it."""
+    name = procedure.name.text
+    has_namesake = name in _BUILT_IN or name in scope.functions_named
+    is_top_level = name in scope.declared
+    if procedure.result and is_top_level and has_namesake and _is_unseen(scope, procedure, call):
+        _report_capture(scope, procedure, call)
+
+
+def _is_unseen(scope: Scope, callee: ast.Function | ast.Procedure, call: Span) -> bool:
+    return callee.span.source in scope.unseen_files.get(call.source, ())
+
+
+def _report_capture(scope: Scope, callee: ast.Function | ast.Procedure, call: Span) -> None:
+    name = callee.name.text
+    notes = (Note(callee.name.span, "declared here, in a file that the caller does not import"),)
+    label = "it is also a built-in function"
+    help = "rename the declaration, or move it into the file that calls it"
+    scope.problems.add("D219", call, f"`{name}` is ambiguous", label=label, help=help, notes=notes)
 
 
 def check_method_of_node(

@@ -7,6 +7,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
     expressions,
+    functions,
     names,
     operators,
     partial_maps,
@@ -252,6 +253,12 @@ def at_label(
         scope.unknown(
             label.ident.text, label.span, f"label of `{node.type.name}`", labels, few=True
         )
+        return POISON
+    has_function = "at" in scope.functions_named or functions.has(scope, node.type, "at", 1)
+    if has_function and names.is_value(scope, label.ident.text, env):
+        message = f"`{label.span.text}` is ambiguous"
+        meanings = "it is a label, and also a value for the function `at`"
+        scope.problems.add("D219", label.span, message, label=meanings, help="rename the function")
         return POISON
     if not names.may_read_state(scope, env, label.ident.text, label.span):
         return POISON

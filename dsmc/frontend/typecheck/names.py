@@ -56,13 +56,13 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
     name = ident.text
     if name in env.names:
         return env.names[name]
+    if name in scope.generics:  # before the role, which a default does not see
+        given = scope.generics[name]
+        return x.number(given) if isinstance(given, int) else x.whole(given)
     if env.role is not None and env.me is not None:
         variable = variables.of_role(scope, env.role, name)
         if variable is not None:
             return read_own(scope, variable, env.me, env, ident.span)
-    if name in scope.generics:
-        given = scope.generics[name]
-        return x.number(given) if isinstance(given, int) else x.whole(given)
     return _declared(scope, ident, env, hint)
 
 

@@ -23,11 +23,27 @@ def check_binding(scope: Scope, name: ast.Ident, of: Type, code: Iterable[Node |
         return _report_missing_fields(scope, name, of)
     if isinstance(name, CaseName):
         _report_other_case(scope, name, of, code)
-    elif isinstance(name, BoundName) and not name.is_read and (doubt := _find_doubt(name, of)):
-        message = f"`{name.span.text}` would match every value, but {doubt}"
-        help = "write `_` to match every value, or bind another name and test it"
-        scope.ambiguities.append(Diagnostic("D828", message, name.span, help=help))
+    elif isinstance(name, BoundName) and name.is_read:
+        check_qualified_cases(scope, name, of)
+    elif doubt := _find_doubt(name, of):
+        _report_binding(scope, name, doubt)
     return True
+
+
+def check_qualified_cases(scope: Scope, name: ast.Ident, of: Type) -> None:
+    """Report a name that binds only because a member of its enum needs an instance, as in `c.ok`."""
+    content = of.of if isinstance(of, t.Option) else of
+    if is_prelude(name.span.source) or not isinstance(content, t.Enum | t.Message):
+        return
+    for number, case in enumerate(constructors.list_case_names(content)):
+        if case.endswith(f".{name.span.text}") and not constructors.list_fields(content, number):
+            _report_binding(scope, name, f"`{case}` is a case of its type")
+
+
+def _report_binding(scope: Scope, name: ast.Ident, doubt: str) -> None:
+    message = f"`{name.span.text}` would match every value, but {doubt}"
+    help = "write `_` to match every value, or bind another name and test it"
+    scope.ambiguities.append(Diagnostic("D828", message, name.span, help=help))
 
 
 def _report_missing_fields(scope: Scope, name: ast.Ident, of: Type) -> bool:
@@ -63,10 +79,12 @@ def _report_other_case(scope: Scope, name: CaseName, of: Type, code: Iterable[No
 def _find_doubt(name: ast.Ident, of: Type) -> str:
     """Return why a name that binds looks like a value; empty if it does not."""
     text = name.span.text
-    if is_prelude(name.span.source) or name.text != text:
-        return ""  # a component does not know its user's names
+    if is_prelude(name.span.source):
+        return ""
     content = of.of if isinstance(of, t.Option) else of
     cases = constructors.list_case_names(content) if isinstance(content, t.Enum | t.Message) else ()
+    if name.text != text:  # it has a namesake, and a component does not know its user's enums
+        cases = [case for case in cases if case != constructors.drop_qualifier(case)]
     for case in cases:
         if constructors.drop_qualifier(case) == text:
             return f"`{case}` is a case of its type"

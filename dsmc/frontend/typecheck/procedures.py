@@ -12,6 +12,8 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
     expressions,
+    functions,
+    patterns,
     results,
     statements,
     traffic,
@@ -53,6 +55,7 @@ def call(
     """A call of a procedure."""
     node = find(scope, ident.text, frame.env)
     assert node is not None
+    functions.check_capture(scope, node, span)
     is_in_one_step = frame.style is not statements.Style.PROCESS
     if node.needs_thread and is_in_one_step and span != frame.joined_call:
         message = f"`{ident.text}` takes steps of its own, but this code runs as one step"
@@ -114,6 +117,8 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
             unique, of = scope.fresh(p.name.text), types.resolve(scope, p.type)
             names[p.name.text] = x.Local(unique, of)
             parameters.append((unique, of))
+            if node.is_handler:
+                patterns.check_qualified_cases(scope, p.name, of)
         result = node.result and x.Local(RESULT, types.resolve(scope, node.result))
         if result and results.may_fall_through(node.body):
             message = f"`{node.name.text}` can end without returning a value"

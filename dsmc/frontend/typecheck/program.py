@@ -110,8 +110,9 @@ def scope_of(
         problems.extend(parsed.problems)
     forgiven = frozenset(name for parsed in files for name in parsed.broken_names)
     scope = Scope(problems, forgiven)
-    for parsed in files:
-        scope.internals |= parsed.internals if isinstance(parsed, Expanded) else {}
+    for expanded in (parsed for parsed in files if isinstance(parsed, Expanded)):
+        scope.internals |= expanded.internals
+        scope.unseen_files |= expanded.unseen_files
     written = [(item, parsed) for parsed in files for item in parsed.file.items]
     items = [(item, parsed) for item, parsed in written if declare(scope, item)]
     _instantiate(scope, instance)

@@ -12,7 +12,7 @@ from contextlib import contextmanager
 
 from dsmc.base.diagnostics import Diagnostic, Note, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, Node, replace
-from dsmc.base.source import NOWHERE, Span
+from dsmc.base.source import NOWHERE, Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -116,6 +116,8 @@ class Scope:
         self.declared: dict[str, Declared] = {}
         #: The names that only a component's own code should use, with the place of that code.
         self.internals: dict[str, Span] = {}
+        #: For each imported file, the files that it does not import. It shares their top level all the same.
+        self.unseen_files: dict[Source, frozenset[Source]] = {}
         self.members: dict[str, list[tuple[str, int]]] = {}  # enum member -> enums that have it
         self.role_members: dict[str, dict[str, Declared]] = {}
         self.constants: dict[str, x.Lit] = {}

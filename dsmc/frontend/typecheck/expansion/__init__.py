@@ -13,7 +13,7 @@ from typing import Any
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems
 from dsmc.base.frozen import Frozen, Node, cache_on_node, replace
-from dsmc.base.source import Span
+from dsmc.base.source import Source, Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
@@ -45,6 +45,8 @@ class Expanded(Parsed):
     idle_blocks: tuple[IdleBlock, ...] = ()
     #: See `InstanceTree.internals`.
     internals: dict[str, Span] = {}  # noqa: RUF012 - never changed
+    #: See `Resolution.list_unseen_files`.
+    unseen_files: dict[Source, frozenset[Source]] = {}  # noqa: RUF012 - never changed
 
     def doc(self, node: Node) -> str:
         """Return the doc comment of a declaration in any of the files."""
@@ -108,6 +110,7 @@ def expand(
         closed=common.closed,
         idle_blocks=common.idle_blocks,
         internals=tree.internals,
+        unseen_files=tree.resolution.list_unseen_files(),
     )
     errors = Problems()
     errors.extend((*tree.problems.sorted(), *model.errors))

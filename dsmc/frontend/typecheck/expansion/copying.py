@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import operator
 from collections.abc import Container, Mapping, Sequence
+from copy import copy
 from typing import Any
 
 from dsmc.base.frozen import Node, replace
@@ -18,6 +19,7 @@ from dsmc.frontend.typecheck.expansion.markers import (
     BoundName,
     CaseName,
     FieldOrVariable,
+    MemberName,
     RestrictedName,
 )
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
@@ -29,7 +31,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     Reference,
 )
 from dsmc.frontend.typecheck.resolver.resolution import Resolution
-from dsmc.frontend.typecheck.resolver.uses import OF_EVERY_NODE, strip_members
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN, OF_EVERY_NODE, strip_members
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 
 #: Declarations by name.
@@ -92,9 +94,10 @@ class Copier:
                 return self.copy(value)
             case ast.Path() | ast.Dotted():
                 return self._copy_path(node)
-            case ast.Param(default=Node() as default) if not self._foreign:
+            case ast.Param(default=Node() as default):
                 # A default is evaluated in whichever role omits the value.
-                guest = Copier(self.tree, self.resolution, foreign=[self.resolution.members])
+                guest = copy(self)
+                guest._foreign = [*self._foreign, self.resolution.members]
                 return self.copy_fields(node, default=guest.copy(default))
             case ast.OnCommit(ast.Ident() as name) if instance := self.find_instance(name):
                 return self.copy_fields(node, instance=replace(name, text=instance.group[0].name))
@@ -177,6 +180,8 @@ class Copier:
         if reference.names(ast.Function | ast.Variant) and self._has_unseen_rival(name, reference):
             # The suffix also keeps a function apart from a procedure, which the type checker tries first.
             return _restrict(name, reference, has_suffix=reference.names(ast.Function))
+        if _hides_function(name, reference):
+            return MemberName(text).at(name.span)
         return name
 
     def _has_unseen_rival(self, name: ast.Ident, reference: Reference) -> bool:
@@ -207,7 +212,8 @@ class Copier:
         if reference.names(
             PROCEDURES
         ):  # `self.p()` is the procedure of the role that runs the code
-            return ast.Name(ast.Ident(text).at(e.span)).at(e.span)
+            kind = MemberName if _hides_function(name, reference) else ast.Ident
+            return ast.Name(kind(text).at(e.span)).at(e.span)
         if not is_called and (reference.names(STATE) or not reference.declarations):
             name = self._copy_variable(e, text) if self.instance else name
         elif text != name.text:
@@ -243,6 +249,17 @@ class Copier:
                 word = ast.Ident(text).at(word.span.to(joined[-1].span))
             items.append(word)
         return replace(path, items=tuple(items))
+
+
+def _hides_function(name: ast.Ident, reference: Reference) -> bool:
+    """Is it a call of a role's member that has the name of a function outside the roles?"""
+    if not reference.names(ast.Function | ast.Procedure):
+        return False
+    member = reference.declarations[0]
+    top = member.home.outer
+    if top is None or not isinstance(member.home.owner, ast.Role) or member.place == name.span:
+        return False
+    return name.text in BUILT_IN or bool(top.find(name.text, ast.Function))
 
 
 def _restrict(name: ast.Ident, reference: Reference, *, has_suffix: bool) -> RestrictedName:

@@ -24,6 +24,10 @@ class RestrictedName(ast.Ident):
     among: frozenset[Span]
 
 
+class MemberName(ast.Ident):
+    """A function or procedure of a role. Other code must not call its namesake outside the roles instead."""
+
+
 class FieldOrVariable(ast.Ident):
     """The `x` of `e.x` in a component: its `variable` if `e` is a node, and else a field."""
 

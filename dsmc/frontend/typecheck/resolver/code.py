@@ -31,6 +31,8 @@ from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, Takes
 
 _FAULT_TARGETS = ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Use | STEPS
+#: The targets whose members or fields a fault's condition sees. A label may have the same name.
+_STRUCK = {Takes.ROLE: ast.Role, Takes.MESSAGE: ast.Message | ast.Use}
 
 
 class CodeResolver(UseResolver):
@@ -259,7 +261,8 @@ class CodeResolver(UseResolver):
     def _visit_fault(self, clause: ast.FaultClause, names: Namespace) -> None:
         """The condition of a fault also sees the members of its role, or the parts of its message."""
         takes, words = _read_fault(clause)
-        references = [self.use_text(word, word.text, names, _FAULT_TARGETS) for word in words]
+        kinds = _STRUCK.get(takes, _FAULT_TARGETS)
+        references = [self.use_text(word, word.text, names, kinds) for word in words]
         if takes is Takes.CODE:
             for word in words:
                 self.note_selector(ast.Ident(word.text).at(word.span), STEPS)

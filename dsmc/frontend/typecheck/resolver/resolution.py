@@ -174,6 +174,13 @@ class Resolution:
                 waiting += file.imports.values()
         return frozenset(visible)
 
+    def list_unseen_files(self) -> dict[Source, frozenset[Source]]:
+        """Return, for each imported file, the files of the spec that it does not import itself."""
+        sources = frozenset(file.source for file in self.files.values())
+        imported = {name for file in self.files.values() for name in file.imports.values()}
+        libraries = (source for source in sources if source.name in imported)
+        return {library: sources - self._list_visible_files(library) for library in libraries}
+
     def find_namespace(self, place: Span) -> Namespace:
         """Return the innermost namespace around a place in the text."""
         around = (names for names in reversed(self.regions) if names.region.contains(place))

@@ -155,7 +155,8 @@ class UseResolver:
                 return self._use_qualified(e, path, names, kinds)
 
         qualifier = self.use_value(e.of, names)
-        if qualifier.names(ast.Enum) and self._use_variant(qualifier, e.name):
+        if qualifier.names(ast.Enum) and (variants := self._use_variant(qualifier, e.name)):
+            self.resolution.references[id(e.name)] = Reference(variants, qualifier.instances)
             return Reference()
         if not qualifier.names(ast.History):
             self._use_selector(e, names, kinds)
@@ -168,15 +169,13 @@ class UseResolver:
         self.resolution.references[id(e)] = reference
         return reference
 
-    def _use_variant(self, enum: Reference, name: ast.Ident) -> bool:
-        """Resolve the `red` of `Color.red`. Return False if the enum has no such member."""
+    def _use_variant(self, enum: Reference, name: ast.Ident) -> tuple[Declaration, ...]:
+        """Resolve the `red` of `Color.red`. Return nothing if the enum has no such member."""
         owner = enum.declarations[0]
         namesakes = owner.home.find_own(name.text, ast.Variant)
         variants = tuple(variant for variant in namesakes if variant.parent is owner.node)
-        if variants:
-            self._record(name, variants)
-            self.resolution.references[id(name)] = Reference(variants, enum.instances)
-        return bool(variants)
+        self._record(name, variants)
+        return variants
 
     def _use_selector(self, e: ast.Member, names: Namespace, kinds: Any) -> None:
         """Resolve the `b` of `a.b` as far as the text decides it. `a` is a value."""

@@ -221,11 +221,15 @@ def unveils_name(job: Job, _: System) -> bool:
     """Return whether code outside the roles has a bare name that a role's member has too.
 
     Up to release 0.13.0 that meant the member, so a pattern compared with it, and a call reached it. Now
-    the pattern binds, and the call reaches a built-in function.
+    the pattern binds, the call reaches a built-in function, and a default reaches its type parameter.
     """
     items = [item for parsed in list_own_files(job) for item in parsed.file.items]
     members = _list_names(_list_role_members(items), ast.Variable | ast.Clock | _CALLABLE)
-    outside = (item for item in items if not isinstance(item, ast.Role | ast.Component))
+    outside: list[Node] = [item for item in items if not isinstance(item, ast.Role | ast.Component)]
+    for component in (item for item in items if isinstance(item, ast.Component)):
+        parameters = (node for node in inside(component) if isinstance(node, ast.Param))
+        outside += (parameter.default for parameter in parameters if parameter.default)
+
     for node in (node for item in outside for node in inside(item)):
         match node:
             case ast.Pattern() | ast.Sender(ast.Ident(), None):
@@ -234,6 +238,10 @@ def unveils_name(job: Job, _: System) -> bool:
                     return True
             case ast.Call(ast.Name(callee) | ast.Member(_, callee)) if callee.text in members:
                 if callee.text in _BUILT_IN | _OF_CLOCKS:
+                    return True
+            case ast.Param(default=Node() as default):
+                used = (part.ident.text for part in inside(default) if isinstance(part, ast.Name))
+                if not members.isdisjoint(used):
                     return True
     return False
 
