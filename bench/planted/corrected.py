@@ -441,7 +441,7 @@ CORRECTED = {
         Skip("frontend.lower.slow_calls", "_SlownessTests._is_serve_blocked", "x.FALSE"),
     ),
     "0.12.0: a quorum from a set of nodes counts every role": Fault(
-        "frontend/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[members-2]",
+        "frontend/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[self.members-2]",
         Edit("frontend.typecheck.messages", "among == x.whole(of)", "not isinstance(among, x.Lit)"),
     ),
     "0.12.0: a further partition removes the kept links": Fault(
