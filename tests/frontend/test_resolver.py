@@ -131,6 +131,25 @@ def test_a_second_meaning_is_an_error_that_its_edits_mend(spec, name):
         assert list_errors(spec, edit_text(text, edits)) == ()
 
 
+@pytest.mark.parametrize(
+    ("before", "component", "code", "help"),
+    [
+        ("", "q.Queue", "D210", 'write `Queue`, and add `import "std/queue.dsm"`'),
+        ('import "std/queue.dsm"', "q.Queue", "D210", "write `Queue`;"),
+        ('import "std/queue.dsm" as q', "q.Queue", "D102", "write a plain `import"),
+        ('import "std/queue.dsm" as q', "Queue", "D102", "write a plain `import"),
+        ("component C {}", "C.Inner", "D210", "declare it"),
+        ("component C { const K = 1 }\nuse c: C", "c.K", "D210", "declare it"),
+    ],
+)
+def test_a_component_that_is_not_found_is_one_error(spec, before, component, code, help):
+    with pytest.raises(Mistakes) as raised:
+        compile_job(*load(spec(f"{before}\nuse jobs: {component}")))
+    (error,) = raised.value.diagnostics
+    assert error.code == code
+    assert error.help.startswith(help)
+
+
 def test_assigning_to_a_hidden_variable_is_no_second_error(spec):
     (error,) = list_errors(spec, write_role("on M(n) { n := 0 }"))
     assert error.code == "D203"

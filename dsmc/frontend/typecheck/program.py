@@ -84,7 +84,7 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     scope, items = scope_of(files, instance, problems)
     problems.checking = scope.busy
     if errors:  # the code that could not be expanded would cause more
-        return Checked(None, (*errors, *problems.sorted()))
+        return Checked(None, tuple(dict.fromkeys((*errors, *problems.sorted()))))
     try:
         program = check_items(scope, items, instance)
         assumed = tuple(components.check_assumptions(scope, items))

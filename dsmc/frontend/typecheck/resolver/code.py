@@ -22,6 +22,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     STEPS,
     Declaration,
     Namespace,
+    Reference,
 )
 from dsmc.frontend.typecheck.resolver.patterns import PatternResolver
 from dsmc.frontend.typecheck.resolver.resolution import Clash, list_items
@@ -384,12 +385,13 @@ class CodeResolver(UseResolver):
     def _visit_use(self, use: ast.Use, component: ast.Ident, names: Namespace) -> None:
         if use.leader:
             self.use(use.leader, names, ast.Use)
-        found = self.use(component, names, ast.Component).declarations
-        if not found:
+        if not names.find(component.text, ast.Component):  # no component has a qualified name
+            self.resolution.references[id(component)] = Reference()
             known = self.resolution.top.list_own(ast.Component)
-            self.resolution.errors.append(errors.explain_unknown_component(component, known))
+            unknown = errors.explain_unknown_component(component, known)
+            self.resolution.errors.append(self.resolution.find_broken_import() or unknown)
             return
-        self.enter_component(found[0])
+        self.enter_component(self.use(component, names, ast.Component).declarations[0])
         for constant in use.constants:
             path = [use.name, *split_words(constant.name.text, constant.name.span)]
             self.resolution.references[id(constant.name)], _ = self.use_path(path, names, ast.Const)

@@ -150,7 +150,14 @@ def explain_instance_as_value(place: Span) -> Diagnostic:
 
 def explain_unknown_component(name: ast.Ident, known: Iterable[Declaration]) -> Diagnostic:
     """Return the error for a `use` of something that is no visible component."""
-    help = suggest_import(name.text) or did_you_mean(name.text, (found.name for found in known))
+    prefix, _, bare = name.text.rpartition(".")
+    visible = [found.name for found in known]
+    if prefix and bare in visible:
+        help = f"write `{bare}`; an import gives its names no prefix"
+    elif prefix and suggest_import(bare):
+        help = f"write `{bare}`, and {suggest_import(bare)}"
+    else:
+        help = suggest_import(name.text) or did_you_mean(name.text, visible)
     help = help or "declare it, or import the file that does"
     return Diagnostic("D210", f"unknown component `{name.text}`", name.span, help=help)
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
@@ -189,6 +190,14 @@ class Resolution:
     def is_broken(self, name: str) -> bool:
         """Return whether a syntax error may have hidden a declaration of the name."""
         return any(name in parsed.broken_names for parsed in self.files.values())
+
+    def find_broken_import(self) -> Diagnostic | None:
+        """Return the first syntax error in an `import`, which hides all declarations of that file."""
+        for parsed in self.files.values():
+            for problem in parsed.problems:
+                if re.match(r"\s*import\b", parsed.source.line(problem.span.line)):
+                    return problem
+        return None
 
     def list_uses(self, declaration: Declaration) -> list[Occurrence]:
         """Return the words that may mean a declaration, its own name included."""
