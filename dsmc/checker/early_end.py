@@ -58,7 +58,7 @@ def mark_unchecked(report: Report) -> Report:
     if list_pins(report.job) or find_expected_class(report.job):
         subjects.append("the expectations about other faults")
     if any(r.verdict is Verdict.HOLDS and _may_be_vacuous(r) for r in results):
-        subjects.append("the vacuity of what holds")
+        subjects.append("vacuity")
     if not subjects:
         return report
     text = f"not checked after the violation: {', '.join(subjects)}; `--keep-going` goes on"

@@ -87,7 +87,7 @@ def test_a_small_spec_is_decided_but_not_reviewed(run):
     text = SMALL + "invariant idle { a > 9 implies b == 0 }"
     report = run(text)
     assert list_words(report)["bounded"] == "holds"
-    assert "the vacuity of what holds" in str(report)
+    assert "vacuity; `--keep-going` goes on" in str(report)
     assert [unmet.property for unmet in report.surprises] == ["low"]
     assert [unmet.property for unmet in run(text, keep_going=True).surprises] == ["low", "idle"]
 

@@ -174,11 +174,17 @@ def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     assert run("test spec.dsm --strict").exit_code == 0
 
 
+def replace_search_of_readings(monkeypatch, search):
+    # Otherwise the main search would decide the readings.
+    monkeypatch.setattr("dsmc.checker.api.share_readings", lambda *_: None)
+    monkeypatch.setattr(SEARCH, search)
+
+
 def leave_readings_unknown(monkeypatch, reason):
     def give_up(_, readings):
         return [Result(stated.placeholder, Verdict.UNKNOWN, note=reason) for stated in readings]
 
-    monkeypatch.setattr(SEARCH, give_up)
+    replace_search_of_readings(monkeypatch, give_up)
 
 
 def test_a_line_accepts_a_reading_that_no_limit_can_decide(run, monkeypatch):
@@ -194,7 +200,7 @@ def test_no_higher_limit_is_advised_after_an_interrupt(run, monkeypatch):
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(SEARCH, interrupt)
+    replace_search_of_readings(monkeypatch, interrupt)
     output = run("check free_refund.dsm --strict").output
     assert "raise the limit" not in output
     assert "check it again and let the search finish" in output
@@ -390,6 +396,15 @@ def test_a_partial_run_says_that_it_does_not_judge_dead_code(run, command):
     result = run(f"{command} dead_handler.dsm --strict")
     assert result.exit_code == 0
     assert "not judged" in result.output
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_a_run_that_a_violation_ends_is_not_called_partial(run, command):
+    write(f"{COUNTER}action idle when x > 3 {{ x := 0 }}\nmodel m {{ expect all hold }}")
+    result = run(f"{command} spec.dsm --strict")
+    assert result.exit_code == 1
+    assert "not judged" not in result.output
+    assert "expect idle unused" not in list_advice(result.output)
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
