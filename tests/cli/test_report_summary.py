@@ -123,7 +123,7 @@ role Server {
     ],
 )
 def test_a_range_error_is_blamed_only_for_what_it_leaves_unknown(run, prop, reason):
-    report = run(RETRY + prop)
+    report = run(RETRY + prop, keep_going=True)
     assert (report.result("no_range_error").word, report.result("p").note) == ("violated", reason)
     assert ("limit the repeats" in report_text(report)) == (reason == GROWS)
 
