@@ -55,6 +55,11 @@ class Obstacle(NamedTuple):
     step: RawStep | None = None
     owed: RawMark | None = None
 
+    @property
+    def is_at_rest(self) -> bool:
+        """Whether it is a false condition at rest."""
+        return self.prop is not None and self.step is None
+
 
 @dataclass(slots=True)
 class Outlook:
@@ -129,7 +134,9 @@ class EndRules:
         if emits and self.is_final:
             if self._kinds[number] in REACTIONS and number not in self._id_actions:
                 outlook.duties.add(name_duty(step))
-                outlook.obstacle = outlook.obstacle or Obstacle(owed=emits[0])
+                # A run that owes a line is not at rest, so a false condition is no violation yet.
+                if outlook.obstacle is None or outlook.obstacle.is_at_rest:
+                    outlook.obstacle = Obstacle(owed=emits[0])
             return
 
         violated = find_violation(self.machine, state, step)

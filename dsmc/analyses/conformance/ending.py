@@ -160,7 +160,11 @@ class EndSearch:
         return None
 
     def _note_obstacle(self, state: State, obstacle: Obstacle | None, parents: _Parents) -> None:
-        if obstacle and not self._first_obstacle:
+        if obstacle is None:
+            return
+        # If a run can come to rest without the line that it owed, then no line is missing.
+        owes_line = self._first_obstacle is not None and self._first_obstacle[1].owed is not None
+        if self._first_obstacle is None or (owes_line and obstacle.is_at_rest):
             steps = _list_steps_to(state, parents)
             if obstacle.step:
                 steps.append(obstacle.step)

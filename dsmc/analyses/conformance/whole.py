@@ -472,9 +472,12 @@ class SystemChecker:
         self, report: LogReport, steps: Sequence[RawStep], ends: Positions
     ) -> LogReport:
         """Add what a conforming run leaves untested, and what it assumes. `ends` counts each node's lines."""
+        # The steps that a standard component takes by itself are none of the user's code.
+        of_library = {used.span for used in self._program.instances if used.is_standard}
         unexercised = tuple(
             f"{origin.role} {origin.title} ({place(origin.span, self.system.file)})".strip()
             for origin in list_unexercised(self.system, steps)
+            if origin.span not in of_library
         )
         vacuous = list_vacuous(self._program, self._source.promises, self.machine, steps)
         return replace(

@@ -68,7 +68,10 @@ def list_obstacles(system: System, world: World, action: Action, names: Names) -
         ends = blocks.run(action.body, Path(world.state, names))
         # An enabled action may still block on some of its paths, so all of them are followed.
         if any(list(ends) if is_enabled else ends) and not (is_enabled and blocks.found):
-            return [Phrase(quote(write_statement(action.origin)), " would not change the state")]
+            code = quote(write_statement(action.origin))
+            if is_enabled and any(map(s.is_emit, s.walk(action.body))):
+                return [Phrase(code, " has yet to run")]  # a run that matches logs ends before it
+            return [Phrase(code, " would not change the state")]
         for (statement, _), paths in blocks.found.items():
             reasons = [*_explain_block(system, world, action, statement, paths)]
             found[join_clauses(reasons)] = reasons

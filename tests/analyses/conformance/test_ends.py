@@ -92,6 +92,18 @@ def test_a_reaction_that_owes_a_line_is_unfinished_work(check, exit_codes):
     assert exit_codes(BANK % THREAD + "faults { lose Charge }", "Bank charged") == [0, 0, 0]
 
 
+def test_a_missing_line_comes_before_the_condition_at_rest_that_it_leaves_false(check):
+    text = BANK.replace("invariant once { Bank.charges <= 1", "quiescent both { Bank.charges == 2")
+    for options in ({}, {"complete": True}):
+        report = check(text % THREAD, "Bank charged", **options)
+        assert "Bank has yet to emit charged" in str(report)
+        assert not report.violations
+
+    lossy = text % THREAD + "faults { lose Charge at most 1 }"
+    (violation,) = check(lossy, "Bank charged", complete=True).violations
+    assert violation.name == "both"
+
+
 def test_a_merged_copy_is_work_too(exit_codes):
     text = """
     message Book
@@ -243,3 +255,16 @@ def test_a_doubt_that_blinds_a_guarantee_is_an_error(check):
     assert check(add_event(CODES["D885"].right), "Logger began").passes
     with pytest.raises(dsmc.SpecError, match="D885"):
         check(add_event(CODES["D885"].wrong), "Logger began")
+
+
+def test_only_the_steps_of_the_spec_are_listed_as_never_exercised(check):
+    text = """import "std/store.dsm"
+    use kv: Store<bool, bool> { const UNKNOWN_OUTCOMES = 1 }
+    event began
+    event repeated
+    role R {
+      process { emit began; try { kv.put(true, true) } catch { skip } }
+      action again { emit repeated }
+    }"""
+    (untaken,) = check(text, "R began").unexercised
+    assert untaken.startswith("R again")
