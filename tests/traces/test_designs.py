@@ -4,6 +4,7 @@ import pytest
 
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.findings import Overtaking
+from dsmc.traces.render.brief_text import render_brief
 from dsmc.traces.story.build import build_story
 from dsmc.traces.wording.causes import label_claim
 from tests.support.explanations import draw, explain, falsify, find_trace, list_differences
@@ -178,3 +179,20 @@ def test_interleaved_threads_keep_their_lanes_and_their_order():
 def test_threads_that_take_turns_share_a_lane():
     trace = find_trace(INTERLEAVED + "invariant p { db.rows[1] < 2 }")
     assert list_lanes(trace) == ["Server", "db"]
+
+
+@pytest.mark.parametrize(
+    "ending",
+    ["if fresh { done := true }; db.commit()", "db.commit(); if fresh { done := true }"],
+    ids=["inside a transaction", "after it"],
+)
+def test_a_brief_picture_shows_the_skip_that_leaves_work_undone(ending):
+    trace = find_trace(f"""import "std/database.dsm"
+    use db: Database<1..1, bool>
+    init {{ db.rows[1] := true }}
+    var done: bool = false
+    role Worker {{ process {{ db.begin(); let fresh = db.insert_if_absent(1, true); {ending} }} }}
+    quiescent p {{ done }}""")
+    skip = "`fresh` is false, so skips `done := true`"
+    assert skip in [tag.text for tag in build_story(trace, Detail.BRIEF).tags]
+    assert skip in " ".join(render_brief(trace).split())

@@ -14,10 +14,9 @@ from dsmc.traces.record.timers import has_drifting_clocks
 from dsmc.traces.record.transactions import find_uninterrupted
 from dsmc.traces.render.entries import write_margin
 from dsmc.traces.render.shown_values import list_shown_lines
-from dsmc.traces.selection.retries import find_last_test
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.captions import describe_crash, describe_losses
-from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, Marker, Story
+from dsmc.traces.story.model import ACTION, FAULT, RACE, ROUNDS, TEST, Marker, Story
 from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate, spell
 
@@ -96,7 +95,7 @@ def _list_facts(
 
     crash = describe_crash(step)
     title = _write_title(step, crash)
-    is_test = step.is_branch and find_last_test(trace, step)
+    is_test = step.is_branch and any(tag.emphasis == TEST for tag in tags)
     if has_title and not is_test:  # its label quotes the condition, with its values
         yield abbreviate(title)
     yield from (abbreviate(event) for event in step.said if event not in step.stated)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from dsmc.frontend.syntax import ast
+from dsmc.traces.explanation.branches import find_skipped
+from dsmc.traces.explanation.steps import find_test
 from dsmc.traces.record.code import is_inside
-from dsmc.traces.record.data import TraceData
+from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.findings import Absence, Missed, Obstacle, Race, Unfinished
-from dsmc.traces.record.graph import UNRELATED
+from dsmc.traces.record.graph import NEAR, UNRELATED
 
 
 def select_absences(trace: TraceData) -> list[Absence]:
@@ -30,6 +33,24 @@ def select_absences(trace: TraceData) -> list[Absence]:
             explained_crashes.add(absence.step)
             selected.append(absence)
     return selected
+
+
+def find_deciding_skip(trace: TraceData) -> Step | None:
+    """Return the last `if` of a thread that skips code on which the end of the run depends closely.
+
+    If work is left undone at rest, that test is often the error, and nothing else shows it.
+    """
+    if trace.execution is None or not trace.is_about_end or trace.loop is not None:
+        return None
+    for step in reversed(trace.explained):
+        test = find_test(trace, step)
+        if not (isinstance(test, ast.IfStatement) and step.branches):
+            continue
+        holds = not trace.execution.steps[step.number - 1].action.origin.is_false_edge
+        distance = dict(step.distances).get(step.branches[0], UNRELATED)
+        if find_skipped(test, holds) and distance <= NEAR:
+            return step
+    return None
 
 
 def is_confirmed(trace: TraceData, absence: Absence) -> bool:

@@ -17,6 +17,7 @@ from dsmc.traces.record.components import describe_operations
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection import retries
+from dsmc.traces.selection.absences import find_deciding_skip
 from dsmc.traces.selection.picture import CLOSE, REMOTE
 from dsmc.traces.story import captions
 from dsmc.traces.story.model import ACTION, FAULT, ROUNDS, TEST, Arrow, Caption, Row, Story
@@ -36,6 +37,7 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
     names: list[Tag] = []
     values: list[Tag] = []
     labelled: set[tuple[int | None, str]] = set()
+    skip = find_deciding_skip(trace)
     for row in rows:
         if row.number in texts.summaries:
             summary = join("; ", [caption.text for caption in row.captions])
@@ -61,7 +63,8 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             if name := _name_step(trace, texts, step, has_values=bool(labels)):
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
-            if test := retries.find_last_test(trace, step):
+            test = step.branches[0] if step is skip else retries.find_last_test(trace, step)
+            if test:
                 names.append(Tag(step.number, marker.lane, abbreviate(texts.relabel(test)), TEST))
             values += labels
             if losses := captions.describe_losses(trace, step):
