@@ -95,6 +95,13 @@ def test_a_consumer_that_missed_a_rebalance_cannot_commit_even_with_stale_commit
     assert words(checked(text))["refusal"] == "reachable"
 
 
+def test_the_run_and_the_report_say_that_a_group_starts_at_the_end(checked):
+    report = checked(write_option("START_AT_END", "true"))
+    assert "skips all earlier items (START_AT_END)" in list_assumptions(report)
+    titles = [step.title for step in report.result("safe").trace.steps]
+    assert any("skip the earlier items" in title for title in titles)
+
+
 def test_a_group_that_has_committed_does_not_start_at_the_end(checked):
     text = (
         TOPIC % "const START_AT_END = true; const COMMIT = events.manual"
