@@ -287,7 +287,7 @@ PLACES = [
     ("missing case", "fun f(o: option<0..3>): 0..3 = match o { some(x) => x }",
      "D313 1:32 match o { some(x) => x }", "add the missing cases, or `else => …`"),
     ("a variable's name in an arm", VAR + "invariant i { match some(1) { some(x) => true, none => false } }",
-     "D203 2:36 x", "to compare, write `== x`; to bind, choose a new name, such as `x2`"),
+     "D203 2:36 x", "to compare, write `== x`; to bind, rename it and its uses, for example to `x2`"),
     ("the caller's name in what is left out", "fun f(n: 0..3, k: 0..3 = a): 0..6 = n + k\n"
      "invariant i { forall a in 0..3: f(a) >= a }", "D201 1:26 a", ""),
     ("value of a field that is always given", "record R { a: 0..3 = true }\nvar r: R = R(1)",

@@ -150,6 +150,17 @@ def test_a_component_that_is_not_found_is_one_error(spec, before, component, cod
     assert error.help.startswith(help)
 
 
+def test_a_variable_that_hides_an_enum_member_is_no_second_error(spec):
+    text = write_role("var e: E = a; on M { e := n }", "enum E { a, n }")
+    assert [error.code for error in list_errors(spec, text)] == ["D203"]
+
+
+def test_the_uses_of_a_duplicate_are_no_further_errors(spec):
+    members = "var last: M = M(0, 1)\naction unrelated { n := true }"
+    text = write_role(members, "record M { a: 0..1, b: 0..1 }")
+    assert [error.code for error in list_errors(spec, text)] == ["D202", "D301"]
+
+
 def test_assigning_to_a_hidden_variable_is_no_second_error(spec):
     (error,) = list_errors(spec, write_role("on M(n) { n := 0 }"))
     assert error.code == "D203"

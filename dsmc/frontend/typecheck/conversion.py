@@ -65,6 +65,8 @@ def _related(source: Type, to: Type) -> bool:
 
 
 def _mismatch(scope: Scope, e: x.Expr, to: Type, span: Span, what: str) -> x.Expr:
+    if span.text in scope.forgiven:
+        return POISON  # it may hide the name that is meant, and that has been reported
     found, wanted = t.show(e.type), t.show(to)
     help = _hint(e.type, to)
     if (e.type, to) == (t.Option(t.BOOL), t.BOOL):

@@ -71,7 +71,7 @@ def _report_other_case(scope: Scope, name: CaseName, of: Type, code: Iterable[No
     new_name = choose_new_name(name.span.text, [name.span.source])
     message = f"`{name.span.text}` shadows an existing name"
     label = f"it is no case of `{t.show(of)}`, so it binds"
-    help = f"choose a new name, such as `{new_name}`"
+    help = f"rename it and its uses, for example to `{new_name}`"
     fixes = (rename_at([name.span, *uses], new_name),)
     scope.problems.extend([Diagnostic("D203", message, name.span, label, help, notes, fixes=fixes)])
 

@@ -40,6 +40,7 @@ from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.never_stuck import check_modifiers
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
+from dsmc.frontend.typecheck.resolver.errors import drop_errors_of_duplicates
 from dsmc.frontend.typecheck.roles import role_env
 from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.traffic import inside
@@ -95,7 +96,7 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
     found = annotate(move_to_uses(problems, list_uses(files), scope.constants), files)
     values = tuple(scope.constants.items())
     if found:
-        return Checked(None, found)
+        return Checked(None, drop_errors_of_duplicates(found))
     ambiguities = tuple(scope.ambiguities)
     uses = tuple(scope.constant_uses)
     corrected = frozenset(scope.corrected)

@@ -68,7 +68,7 @@ def _explain(resolution: Resolution, clash: Clash) -> Diagnostic:
     comparison = f"self.{name}" if is_of_node and not is_shared else f"== {name}"
     compare = Fix(f"Compare with `{comparison}`", ((inner.place, comparison),))
     label = "a bare name in a pattern binds"
-    help = f"to compare, write `{comparison}`; to bind, choose a new name, such as `{new_name}`"
+    help = f"to compare, write `{comparison}`; to bind, rename it and its uses, for example to `{new_name}`"
     return Diagnostic(code, message, inner.place, label, help, notes, fixes=(compare, rename))
 
 
@@ -93,6 +93,22 @@ def _plan_renaming(resolution: Resolution, clash: Clash) -> tuple[Declaration, s
     places = [chosen.place, *(use.place for use in uses[chosen] if len(use.declarations) == 1)]
     new_name = choose_new_name(chosen.name, (file.source for file in resolution.files.values()))
     return chosen, new_name, rename_at(places, new_name)
+
+
+def drop_errors_of_duplicates(errors: Sequence[Diagnostic]) -> tuple[Diagnostic, ...]:
+    """Leave out the type errors on each line that has a name which is declared twice.
+
+    The type checker knows only the first declaration, and that line may mean the second.
+    """
+    duplicates = {error.span.text for error in errors if error.code == "D202"}
+    kept = []
+    for error in errors:
+        if duplicates and error.code.startswith("D3"):
+            line = error.span.source.line(error.span.line)
+            if not duplicates.isdisjoint(re.findall(r"\w+", line)):
+                continue
+        kept.append(error)
+    return tuple(kept)
 
 
 def choose_new_name(name: str, sources: Iterable[Source]) -> str:
