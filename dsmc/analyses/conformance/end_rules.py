@@ -15,7 +15,7 @@ A step that the run must take or disable is a *duty*. A *reaction* is a step of 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Collection, Hashable, Iterable, Iterator
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
@@ -45,6 +45,8 @@ from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 
 UNTRIED_VALUES = "a choice has too many values to try (D306)"
+#: By the number of a property, the test of whether a state violates it.
+_Deciders = dict[int, Callable[[State], bool]]
 
 
 class Obstacle(NamedTuple):
@@ -194,11 +196,12 @@ class EndRules:
     def _find_unmet(self, state: State) -> y.Property | None:
         """Return a property that is violated if the system has come to rest in a state."""
         machine = self.machine
-        number: int
-        for number, fails in machine.rest_deciders.items():
+        at_rest: _Deciders = machine.rest_deciders
+        when_stuck: _Deciders = machine.stuck_deciders
+        for number, fails in at_rest.items():
             if fails(state):
                 return machine.system.properties[number]
-        for number, fails in machine.stuck_deciders.items():
+        for number, fails in when_stuck.items():
             if fails(state) and not self._can_move(state):
                 return machine.system.properties[number]
         return None
