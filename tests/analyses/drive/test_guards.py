@@ -45,7 +45,7 @@ def test_code_that_refuses_conforms_although_it_has_no_bound(drive):
 
 def test_each_skipped_condition_is_reported(drive, tmp_path):
     text = "var is_up: bool = true\naction cut { is_up := false }\n" + WRITER.replace(
-        "Ack(round)", "Ack(round) when is_up"
+        "Ack(self.round)", "Ack(self.round) when is_up"
     ).replace("round < 2", "round in 0..1")
     options = "--role", "Writer", "--runs", 40, "--require-coverage", "--json"
     result = drive(text, CODE, *options, "--junit", tmp_path / "junit.xml")
