@@ -5,6 +5,7 @@ import pytest
 from dsmc import Options, Reductions, load
 from dsmc.checker.api import check, check_design
 from dsmc.frontend import lower as lowering
+from tests.support.common import ROOT
 
 #: Its 3,721 states are too many for Python, and too few for reductions.
 COUNTERS = """var a: 0..60 = 0
@@ -83,3 +84,15 @@ invariant sane {{ {premise} implies forall p in Peer: p.n + a > 0 }}"""
     assert report.statistics.applied
     assert not report.result("sane").is_qualified
     assert any("vacuity" in attempt.variant for attempt in report.attempts) == is_searched
+
+
+def test_a_graph_that_is_too_large_for_its_early_turn_is_finished_later():
+    (job,) = load(ROOT / "tests/data/planning/outbox_dispatch.dsm")
+    report = check(job, Options(threads=1))
+    graphs = [
+        attempt.statistics.complete
+        for attempt in report.attempts
+        if attempt.description == "state graph" and attempt.statistics.engine.name == "c"
+    ]
+    assert graphs == [False, True]
+    assert report.result("drained").word == "holds"
