@@ -6,8 +6,10 @@ either, logs pass if they would as final ones, and fail if they would as partial
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Container, Sequence
+from typing import NamedTuple, Protocol
 
+from dsmc.analyses.conformance.choices import Choices
 from dsmc.analyses.conformance.end_rules import UNTRIED_VALUES, EndRules
 from dsmc.analyses.conformance.ending import EndSearch, Failure
 from dsmc.analyses.conformance.explain import show_event
@@ -16,15 +18,47 @@ from dsmc.analyses.conformance.guarantees import TOO_HARD
 from dsmc.analyses.conformance.raw import RawMark, find_emitter
 from dsmc.analyses.conformance.reading import Entry
 from dsmc.analyses.conformance.replay import Replay
-from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained
+from dsmc.analyses.conformance.report import LogReport, LogVerdict, Unexplained, Violation
 from dsmc.analyses.conformance.search import SEARCH_SECONDS, limit_states
-from dsmc.analyses.conformance.timeline import Timeline
+from dsmc.analyses.conformance.timeline import Positions, Timeline
+from dsmc.backends.accelerated.leaps import LeapingMachine
+from dsmc.backends.python.machine import RawStep
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, overtime
 from dsmc.engine.stop import catch_stop, raise_stop
+from dsmc.ir.system import Property, System
 
-if TYPE_CHECKING:
-    from dsmc.analyses.conformance.whole import SystemChecker
+
+class LogChecker(Protocol):
+    """What this module needs of the checker that has found a matching run (see `whole.py`)."""
+
+    complete: bool
+    partial: bool
+    system: System
+    machine: LeapingMachine
+    choices: Choices
+    id_actions: set[int]
+    names: list[str]
+
+    @property
+    def end_rules(self) -> EndRules:
+        """The rules for an end with which the logs pass."""
+
+    def has_undecided_history(self, run: Replay) -> bool:
+        """Return whether an observer has given up on a run."""
+
+    def describe_steps(
+        self, report: LogReport, steps: Sequence[RawStep], ends: Positions
+    ) -> LogReport:
+        """Add what a conforming run leaves untested, and what it assumes."""
+
+    def draw_violation(
+        self, timeline: Timeline, run: Replay, prop: Property, length: int
+    ) -> Violation:
+        """Return the violation of a property by the first `length` steps of a run."""
+
+    def explain_bound(self, violated: Container[str]) -> str:
+        """Return a doubt if a violated property only says that a bound of the spec is too low."""
 
 
 class _Ending(NamedTuple):
@@ -36,7 +70,7 @@ class _Ending(NamedTuple):
 
 
 def judge_end(
-    checker: SystemChecker,
+    checker: LogChecker,
     report: LogReport,
     timeline: Timeline,
     run: Replay,
@@ -59,7 +93,7 @@ def judge_end(
 
 
 def _find_ending(
-    checker: SystemChecker,
+    checker: LogChecker,
     timeline: Timeline,
     run: Replay,
     max_states: int | None,
@@ -82,7 +116,7 @@ def _find_ending(
     return _Ending(None, search.failure, search.doubt)
 
 
-def _describe_unfinished(checker: SystemChecker, timeline: Timeline, ending: _Ending) -> str:
+def _describe_unfinished(checker: LogChecker, timeline: Timeline, ending: _Ending) -> str:
     """Return why logs do not pass as final ones."""
     if ending.failure is None:
         return f"the run may be unfinished ({ending.doubt})"
@@ -95,7 +129,7 @@ def _describe_unfinished(checker: SystemChecker, timeline: Timeline, ending: _En
 
 
 def _describe_failure(
-    checker: SystemChecker, report: LogReport, timeline: Timeline, ending: _Ending
+    checker: LogChecker, report: LogReport, timeline: Timeline, ending: _Ending
 ) -> LogReport:
     if ending.failure is None:
         return replace(report, doubt=f"no end of the run was found: {ending.doubt}")
@@ -114,9 +148,7 @@ def _describe_failure(
     return replace(report, verdict=LogVerdict.DIVERGES)
 
 
-def cite_missing_line(
-    checker: SystemChecker, emit: RawMark, last: Entry, owner: str
-) -> Unexplained:
+def cite_missing_line(checker: LogChecker, emit: RawMark, last: Entry, owner: str) -> Unexplained:
     """Return the event that should follow the `last` line of an id, or of the logs."""
     line = make_line(emit, last, time=None)
     event = show_event(checker.system, line.event, line.values)
