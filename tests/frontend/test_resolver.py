@@ -1,6 +1,7 @@
 """Where a name is visible, it has one meaning."""
 
 import random
+import re
 
 import pytest
 
@@ -348,6 +349,23 @@ NAMESAKES = {
         "role B { action a { p() } }",
         "D219",
     ),
+    "a method in a type": (
+        write_role("fun remove(s: seq<0..1>, i: 0..1) = s; var k: 0..[1].remove(0).len"),
+        "D219",
+    ),
+    "an overloaded method in a type": (
+        write_role("fun f(a: 0..3) = 3; var k: 0..K.f()", "const K = 1\nfun f(a: 0..2) = 0"),
+        "D219",
+    ),
+    "a variable like another role's member": (
+        f"var n: 0..3\nproc p() {{ n := self.max(1, 2) }}\nrole A {{ {MAX_PROCEDURE} }}\n"
+        "role B { var max: bool; action a { p() } }",
+        "D219",
+    ),
+    "an action like `on start`": (
+        write_role("on start { n := 2 }; action start { n := 1 }") + "\nscenario s { R.start }",
+        "D219",
+    ),
     "a function like `at`": (
         write_role("fun at(k: 0..1) = n == k; process { one: skip }", "const one = 1")
         + "\ninvariant i { R.at(one) }",
@@ -390,6 +408,94 @@ def test_an_importer_replaces_no_built_in_function(spec, code, declaration, erro
     spec(f"var c: lamport<3>\naction a {{ {code} }}", "library.dsm")
     found = list_errors(spec, f'import "library.dsm"\n{declaration}')
     assert [error.code for error in found] == errors
+
+
+@pytest.mark.parametrize(
+    ("library", "importer"),
+    [
+        ("fun f<T>(p: T) = p.index", "role R { var NAME: bool }\ninvariant i { f(R.1) == f(R.1) }"),
+        (
+            "fun f<T>(p: T) = p.finished",
+            "role R { var NAME: bool; process { skip } }\ninvariant i { f(R.1) }",
+        ),
+        (
+            "detector perfect\nproc p() { require self.suspects(self) }",
+            "role R { fun NAME(q: R) = true; action a { p() } }",
+        ),
+        (
+            "detector perfect\nproc p() { let dead = self.suspects(self) }",
+            "role R { action a { p() }; proc NAME(q: R): bool { return true } }",
+        ),
+        ("message M\nrole R { on M {} }\ninvariant i { network.len == 0 }", "var NAME: set<bool>"),
+        ("var c: lamport<3>", "type NAME<N> = 0..0"),
+        ("invariant i { max(1, 2) != max(2, 1) }", "record NAME { a: 0..3, b: 0..3 }"),
+    ],
+)
+def test_an_importer_replaces_no_built_in_name(spec, library, importer):
+    spec(library, "library.dsm")
+    text = f'import "library.dsm"\n{importer}'
+    (name,) = set(re.findall("index|finished|suspects|network|lamport|max", library))
+    assert not list_errors(spec, text.replace("NAME", "unrelated"))
+    assert "D219" in [error.code for error in list_errors(spec, text.replace("NAME", name))]
+
+
+#: An abstract spec, the declarations of a concrete one, its mapping, and the error.
+ABSTRACT_NAMESAKES = {
+    "a variant": (
+        "enum Op { put(v: 0..1), nop }\nvar x: Op",
+        "enum Command { nop }\nfun put(v: 0..1) = Command.nop",
+        "x = put(0)",
+        "D219",
+    ),
+    "a record": (
+        "record Entry { v: 0..1 }\nvar x: Entry",
+        "record Cell { v: 0..1 }\nfun Entry(v: 0..1) = Cell(1 - v)",
+        "x = Entry(0)",
+        "D219",
+    ),
+    "an enum member": (
+        "enum Phase { idle, done }\nvar x: Phase",
+        "enum Stage { idle }\nvar done: Stage",
+        "x = done",
+        "D219",
+    ),
+    "a default": (
+        "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry = Entry(1)",
+        "const K = 1",
+        "const K = 0; x = Entry()",
+        "D311",
+    ),
+    "the value of a constant": (
+        "enum Mode { weak }\nconst strict = weak\nconst M: Mode = weak\nvar x: bool",
+        "enum Mode { weak, strict }\nconst M = strict",
+        "x = false",
+        "D615",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", ABSTRACT_NAMESAKES)
+def test_no_mapping_reaches_a_namesake_in_the_other_spec(spec, name):
+    abstract, concrete, mapping, code = ABSTRACT_NAMESAKES[name]
+    spec(abstract, "abstract.dsm")
+    errors = list_errors(spec, f'{concrete}\nrefines r of "abstract.dsm" {{ {mapping} }}')
+    assert [error.code for error in errors] == [code]
+
+
+def test_an_abstract_variant_has_its_own_fields(spec, checked):
+    spec("enum Op { put(v: 0..1, k: 0..1 = 0) }\nvar op: Op = put(v: 1, k: 0)", "abstract.dsm")
+    text = """enum Op { put(k: 0..1, v: 0..1) }
+    var n: bool
+    refines swapped of "abstract.dsm" { op = put(k: 1, v: 0) }
+    refines same of "abstract.dsm" { op = put(v: 1) }"""
+    assert words(checked(text)) == {"swapped": "violated", "same": "holds"}
+    (job,) = load(spec(text))
+    assert "abstract-fields" in [found.name for found in list_corrections(job, compile_job(job))]
+
+
+def test_the_condition_of_a_partition_does_not_see_the_members_of_roles(spec):
+    faults = "faults { partition when exists n in R: n.n == 1 }"
+    assert not list_errors(spec, write_role("on M {}", faults))
 
 
 @pytest.mark.parametrize(

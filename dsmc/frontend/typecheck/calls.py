@@ -7,6 +7,7 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     assumptions,
@@ -25,7 +26,7 @@ from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
 from dsmc.frontend.typecheck.expansion.markers import MemberName, RestrictedName
-from dsmc.frontend.typecheck.scope import NO_FIELDS, Env, Fields, Scope
+from dsmc.frontend.typecheck.scope import Env, Fields, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
@@ -83,12 +84,17 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     name = ident.text
     declared = scope.declared.get(name)
     node = declared.node if declared else None
+    is_variant = isinstance(hint, t.Message) and hint.name and name in dict(t.cases(hint))
+    if is_variant or isinstance(node, ast.Record):
+        for function in scope.functions_named.get(name, ()):
+            if not is_prelude(function.span.source):
+                names.report_abstract_namesake(scope, ident, function)
     match node:
         case ast.Message():
             return message(scope, name, e.arguments, env, e.span)
         case ast.Record():
             return _record(scope, name, node, e, env, hint)
-    if isinstance(hint, t.Message) and hint.name and name in dict(t.cases(hint)):
+    if hint and is_variant:
         return variant(scope, hint, ident, e.arguments, env)
     if isinstance(ident, MemberName) and not _is_member(scope, name, env):
         return _refuse_member(scope, ident, env)
@@ -126,13 +132,18 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
 
 
 def _is_member(scope: Scope, name: str, env: Env) -> bool:
-    return env.role is not None and name in scope.role_members.get(env.role.name, {})
+    return env.role is not None and _has_routine(scope, env.role.name, name)
+
+
+def _has_routine(scope: Scope, role: str, name: str) -> bool:
+    member = scope.role_members.get(role, {}).get(name)
+    return member is not None and isinstance(member.node, ast.Function | ast.Procedure)
 
 
 def _refuse_member(scope: Scope, ident: ast.Ident, env: Env) -> x.Expr:
     """Report a call of a role's member from code that this role does not run."""
     name = ident.text
-    owners = (f"`{role}`" for role, own in scope.role_members.items() if name in own)
+    owners = (f"`{role}`" for role in scope.role_members if _has_routine(scope, role, name))
     caller = f"the role `{env.role.name}`" if env.role else env.mode.value
     message = f"`{name}` is a member of {' and '.join(owners)}, so {caller} cannot call it"
     help = "if you mean the function outside the roles, rename the member"
@@ -215,8 +226,10 @@ def variant(scope: Scope, enum: Type, ident: ast.Ident, arguments: Arguments, en
     if name not in known:
         scope.unknown(name, ident.span, f"`{enum.name}` member", known, few=True)
         return POISON
-    fields = scope.fields.get(f"{enum.name}.{name}", NO_FIELDS)
-    args, case = check_fields(scope, name, fields, arguments, env, ident.span), known.index(name)
+    case = known.index(name)
+    parts = enum.kinds[case].fields if isinstance(enum, t.Message) else ()
+    fields = scope.find_fields(f"{enum.name}.{name}", parts)
+    args = check_fields(scope, name, fields, arguments, env, ident.span)
     if args is None:
         return POISON
     return x.Lit(case, enum) if isinstance(enum, t.Enum) else x.Make(enum, args, case)
@@ -239,7 +252,7 @@ def _record(
         of = types.lookup(scope, name, e.span)
     if not isinstance(of, t.Record):
         return POISON
-    fields = scope.fields.get(of.name, NO_FIELDS)
+    fields = scope.find_fields(of.name, of.fields)
     args = check_fields(scope, name, fields, e.arguments, env, e.span)
     return POISON if args is None else x.Make(of, args)
 
@@ -303,6 +316,8 @@ def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env)
             return POISON
         functions.check_method_of_node(scope, receiver, ident, e, env)
         return functions.of_node(scope, receiver, ident.text, e.arguments, env, e.span)
+    if isinstance(ident, MemberName) and not _is_member(scope, name, env):
+        return _refuse_member(scope, ident, env)
     if is_free:
         return functions.call(scope, ident, (of, *e.arguments), env, e.span)
     match name, e.arguments:

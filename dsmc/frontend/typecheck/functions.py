@@ -14,7 +14,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.expansion.markers import RestrictedName
-from dsmc.frontend.typecheck.resolver.uses import BUILT_IN
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS
 from dsmc.frontend.typecheck.scope import (
     Env,
     Mode,
@@ -23,7 +23,6 @@ from dsmc.frontend.typecheck.scope import (
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
-from dsmc.ir.ops import WRITTEN, Form
 from dsmc.ir.system import Function
 from dsmc.ir.types import Type
 
@@ -31,8 +30,8 @@ if TYPE_CHECKING:
     from dsmc.frontend.typecheck.generics import Bindings
 
 Arguments: TypeAlias = "tuple[ast.Expr | ast.NamedArgument, ...]"
-#: What code can call without a declaration, apart from the library of clocks.
-_BUILT_IN = BUILT_IN | {word for form, word in WRITTEN if form is Form.METHOD} | {"get"}
+#: The built-in methods of a node.
+_OF_NODES = ("finished", "suspects")
 
 
 class Candidate(Frozen):
@@ -111,10 +110,10 @@ def call(
     if fitting:
         option, bindings = fitting[0]
         _check_unique(scope, [option for option, _ in fitting], span)
-        if not option.role and _is_unseen(scope, option.node, span):
+        if not option.role and is_unseen(scope, option.node.span, span):
             of_library = [other for other in options if is_prelude(other.node.span.source)]
-            if name in _BUILT_IN or _list_fitting(scope, of_library, args):
-                _report_capture(scope, option.node, span)
+            if name in BUILT_IN_CALLS or _list_fitting(scope, of_library, args):
+                report_capture(scope, option.node.name.span, span)
         return _applied(scope, option, bindings, args, written, at or env, span)
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
     wanted = " or ".join(_signature(o.node) for o in options)
@@ -156,36 +155,43 @@ def _check_unique(scope: Scope, fitting: list[Candidate], span: Span) -> None:
 def check_capture(scope: Scope, procedure: ast.Procedure, call: Span) -> None:
     """Report a procedure that takes the place of a built-in function in a file that does not import it."""
     name = procedure.name.text
-    has_namesake = name in _BUILT_IN or name in scope.functions_named
-    is_top_level = name in scope.declared
-    if procedure.result and is_top_level and has_namesake and _is_unseen(scope, procedure, call):
-        _report_capture(scope, procedure, call)
+    if name in scope.declared:
+        has_namesake = name in BUILT_IN_CALLS or name in scope.functions_named
+    else:  # a role's procedure, which another file can call only through `self`
+        has_namesake = name in _OF_NODES
+    if procedure.result and has_namesake and is_unseen(scope, procedure.span, call):
+        report_capture(scope, procedure.name.span, call)
 
 
-def _is_unseen(scope: Scope, callee: ast.Function | ast.Procedure, call: Span) -> bool:
-    return callee.span.source in scope.unseen_files.get(call.source, ())
+def is_unseen(scope: Scope, declared: Span, use: Span) -> bool:
+    """Does a use stand in an imported file that does not import the file of a declaration?"""
+    return declared.source in scope.unseen_files.get(use.source, ())
 
 
-def _report_capture(scope: Scope, callee: ast.Function | ast.Procedure, call: Span) -> None:
-    name = callee.name.text
-    notes = (Note(callee.name.span, "declared here, in a file that the caller does not import"),)
-    label = "it is also a built-in function"
-    help = "rename the declaration, or move it into the file that calls it"
-    scope.problems.add("D219", call, f"`{name}` is ambiguous", label=label, help=help, notes=notes)
+def report_capture(scope: Scope, name: Span, use: Span) -> None:
+    """Report a use of a built-in name that an unseen file declares at `name`."""
+    notes = (Note(name, "declared here"),)
+    label = "it is also built in, and this file does not import the declaration"
+    help = "rename the declaration, or move it into the file that uses it"
+    message = f"`{name.text}` is ambiguous"
+    scope.problems.add("D219", use, message, label=label, help=help, notes=notes)
 
 
 def check_method_of_node(
     scope: Scope, node: x.Expr, ident: ast.Ident, call: ast.Call, env: Env
 ) -> None:
-    """Report `p.f(x)` if it fits a top-level `f(p, x)` as well as the function of the node's role."""
+    """Report `p.f(x)` if it fits the function of the node's role, and also a built-in or top-level one."""
     from dsmc.frontend.typecheck.calls import positional
 
     assert isinstance(node.type, t.Role)
+    own = candidates(scope, ast.Ident(ident.text), replace(env, role=node.type))[0]
+    if ident.text in _OF_NODES and is_unseen(scope, own.node.span, call.span):
+        report_capture(scope, own.node.name.span, call.span)
+
     rivals = [option for option in candidates(scope, ident, env) if not option.role]
     rivals = [option for option in rivals if not is_prelude(option.node.span.source)]
     if rivals:
         args = [expressions.infer(scope, e, env) for e in positional(scope, call.arguments)]
-        own = candidates(scope, ast.Ident(ident.text), replace(env, role=node.type))[0]
         fitting = _list_fitting(scope, rivals, [node, *args])
         _check_unique(scope, [own, *(option for option, _ in fitting)], call.span)
 

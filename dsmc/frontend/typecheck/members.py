@@ -17,6 +17,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
 from dsmc.frontend.typecheck.expansion.markers import FieldOrVariable
+from dsmc.frontend.typecheck.resolver.uses import OF_EVERY_NODE
 from dsmc.frontend.typecheck.scope import Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
@@ -150,6 +151,9 @@ def of_node(scope: Scope, node: x.Expr, name: ast.Ident, env: Env) -> x.Expr | N
     owners = [(r, v) for r in roles if (v := _variable(scope, r, name.text)) is not None]
     if not owners or not may_read(scope, node, name, env):
         return POISON if owners else None
+    for _, variable in owners:
+        if name.text in OF_EVERY_NODE and functions.is_unseen(scope, variable.span, name.span):
+            functions.report_capture(scope, variable.span, name.span)
 
     def read(node: x.Expr) -> x.Expr:
         role, variable = owners[-1]

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.diagnostics import Note, did_you_mean
+from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
@@ -11,7 +12,7 @@ from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
 from dsmc.frontend.typecheck.expansion.markers import RestrictedName
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import is_own, shown, written
@@ -69,6 +70,9 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
+    is_expected_member = isinstance(hint, t.Enum) and name in hint.members
+    if is_expected_member and declared and isinstance(declared.node, ast.Const | ast.Variable):
+        report_abstract_namesake(scope, ident, declared.node)
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
@@ -95,6 +99,16 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     return (
         x.whole(of) if types.dense(scope, of, ident.span, "the element type of a set") else POISON
     )
+
+
+def report_abstract_namesake(scope: Scope, ident: ast.Ident, concrete: Node) -> None:
+    """Report a name in a refinement mapping that both specs declare. The resolver sees only one spec."""
+    if ident.text not in scope.forgiven:
+        notes = (Note(locate_name(concrete), f"`{ident.text}` is declared here"),)
+        label = "the abstract spec declares it too"
+        help = "rename one of the two declarations"
+        message = f"`{ident.text}` is ambiguous"
+        scope.problems.add("D219", ident.span, message, label=label, help=help, notes=notes)
 
 
 def _shared(scope: Scope, name: str, env: Env, span: Span) -> x.Expr:

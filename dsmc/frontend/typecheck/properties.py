@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.base.diagnostics import Note
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
@@ -248,11 +249,17 @@ def _takes_action(
     if not role and name not in table and (hosts := _list_hosts(scope, name)):
         table = scope.role_members[hosts[0]]
     declared = table.get(name)
+    is_start = bool(role) and name == "start" and _has_on_start(scope, role)
+    if is_start and declared and isinstance(declared.node, ast.Action | ast.Timeout):
+        notes = (Note(locate_name(declared.node), "`start` is declared here"),)
+        label, help = "it is also the `on start` step", "rename the declaration"
+        message = "`start` is ambiguous"
+        scope.problems.add("D219", last.span, message, label=label, help=help, notes=notes)
     match declared.node if declared else None:
         case ast.Action(binders=binders) | ast.Timeout(binders=binders):
             types = scope.parameter_types
             params = {i.text: types.get((id(b), i.text)) for b in binders for i in b.names}
-        case _ if role and name == "start" and _has_on_start(scope, role):
+        case _ if is_start:
             name, params = "on start", {}
         case _:
             known = [n for n, d in table.items() if isinstance(d.node, ast.Action | ast.Timeout)]

@@ -10,6 +10,7 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Note, Problems
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import (
@@ -27,6 +28,7 @@ from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
 from dsmc.frontend.typecheck.protocol import Items
 from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -211,7 +213,7 @@ class _Refines:
             elif isinstance(line, ast.Const) and line.value is not None:
                 values[name] = self._evaluate(line.value)
             elif twin := scope.constants.get(name):
-                values[name] = _export(twin, self._node.name.span)
+                values[name] = _export(twin, self._node.name.span, self._abstract)
             elif isinstance(declared, ast.Const) and declared.value is None:
                 message = f"the constant `{name}` of `{self._node.path.text}` has no value"
                 help = f"add `const {name} = …`"
@@ -238,7 +240,7 @@ class _Refines:
         if name in self._abstract.members and name not in self._scope.constants:
             return written
         e = expressions.infer(self._scope, written, CONSTANT)
-        return _export(constants.value_of(self._scope, e), written.span)
+        return _export(constants.value_of(self._scope, e), written.span, self._abstract)
 
     def _bind_types(self) -> None:
         """Replace each abstract type by that in its line of the block, or by a concrete one of its name."""
@@ -367,17 +369,38 @@ class _Refines:
         scope.declared = dict(scope.declared)
         scope.types = dict(scope.types)
         scope.members = dict(scope.members)
+        scope.fields = dict(scope.fields)
 
-        abstract_fields = {}
         for name, fields in self._abstract.fields.items():
             retyped = {field: retype(of, self._roles) for field, of in fields.types.items()}
-            abstract_fields[name] = replace(fields, types=retyped)
-        scope.fields = abstract_fields | scope.fields
+            defaults = {
+                field: value for field, value in fields.defaults.items() if self._reads_alike(value)
+            }
+            imported = replace(fields, types=retyped, defaults=defaults)
+            scope.fields[own(name)] = imported  # see `Scope.find_fields`
+            scope.fields.setdefault(name, imported)
 
         kinds = (ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_)
         for name in self._list_declared(*kinds):
             self._import_type(scope, name)
         return scope
+
+    def _reads_alike(self, default: ast.Expr) -> bool:
+        """Does an abstract default keep its meaning among the concrete names? If not, it does not apply."""
+        concrete = self._scope
+        abstract = self._abstract
+        for name in (part.text for part in inside(default) if isinstance(part, ast.Ident)):
+            if name in abstract.constants:
+                is_alike = abstract.constants[name] == concrete.constants.get(name)
+            elif name in abstract.types and name in concrete.types:
+                is_alike = abstract.types[name] == concrete.types[name]
+            else:
+                functions = concrete.functions_named.get(name, ())
+                is_of_library = all(is_prelude(function.span.source) for function in functions)
+                is_alike = is_of_library and name not in concrete.declared
+            if not is_alike:
+                return False
+        return True
 
     def _import_type(self, scope: Scope, name: str) -> None:
         """Add an abstract type and its members to a scope, whose own declarations take precedence."""
@@ -402,11 +425,12 @@ def _join_name(name: ast.Dotted) -> str:
     return ".".join(part.text for part in name.items)
 
 
-def _export(constant: x.Lit, span: Span) -> ast.Expr | x.Lit:
+def _export(constant: x.Lit, span: Span, abstract: Scope) -> ast.Expr | x.Lit:
     """Return a concrete constant as the value of an abstract one. Enum members match by name."""
     if isinstance(constant.type, t.Enum):
         member = constant.type.members[constant.value].rpartition(".")[2]
-        return ast.Name(ast.Ident(member).at(span)).at(span)
+        if member not in abstract.declared:  # or else the name would mean that declaration
+            return ast.Name(ast.Ident(member).at(span)).at(span)
     return replace(constant).at(span)
 
 

@@ -17,7 +17,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
-from dsmc.ir.names import numbered, split_qualified, written
+from dsmc.ir.names import numbered, own, split_qualified, written
 from dsmc.ir.protocol import LabelTest, Proc
 from dsmc.ir.system import EventDecl, Function, Variable
 from dsmc.ir.types import Type
@@ -42,6 +42,7 @@ class Corrected(enum.Enum):
     SKIPPED_OPERAND = enum.auto()
     QUORUM_OF_NODES = enum.auto()
     ABSTRACT_COMPONENT = enum.auto()
+    ABSTRACT_FIELDS = enum.auto()
 
 
 class Env(Frozen):
@@ -235,6 +236,18 @@ class Scope:
         """Note the fields of a record or a message."""
         defaults = {p.name.text: p.default for p in written if p.default is not None}
         self.fields[name] = Fields(types, defaults, self.generics)
+
+    def find_fields(self, name: str, parts: tuple[tuple[str, Type], ...]) -> Fields:
+        """Return the fields of the record or the variant that has a name and these `parts`.
+
+        In a refinement mapping, an abstract one may have the name of a concrete one.
+        """
+        fields = self.fields.get(name, NO_FIELDS)
+        abstract = self.fields.get(own(name))
+        if abstract is None or tuple(fields.types.items()) == parts:
+            return fields
+        self.corrected.add(Corrected.ABSTRACT_FIELDS)
+        return abstract
 
     @contextmanager
     def with_generics(self, given: dict[str, Type | int]) -> Iterator[None]:

@@ -597,4 +597,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "the client of a `Store` never resent a write that got no answer",
         lambda job, _: enables_constant(job, "store", "UNKNOWN_OUTCOMES"),
     ),
+    Correction(
+        "abstract-fields",
+        "`refines` built an abstract variant from the fields of its concrete namesake",
+        spellings.maps_to_namesake,
+    ),
 )

@@ -31,7 +31,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     Reference,
 )
 from dsmc.frontend.typecheck.resolver.resolution import Resolution
-from dsmc.frontend.typecheck.resolver.uses import BUILT_IN, OF_EVERY_NODE, strip_members
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS, OF_EVERY_NODE, strip_members
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 
 #: Declarations by name.
@@ -221,6 +221,8 @@ class Copier:
         elif not reference.names(ast.Variant) and self._has_unseen_rival(name, reference):
             # The suffix keeps a component from calling the functions of a node.
             name = _restrict(name, reference, has_suffix=self.instance is not None)
+        elif _hides_function(name, reference):
+            name = MemberName(text).at(name.span)
         return self.copy_fields(e, name=name)  # type: ignore[no-any-return]
 
     def _copy_variable(self, e: ast.Member, text: str) -> ast.Ident:
@@ -259,7 +261,7 @@ def _hides_function(name: ast.Ident, reference: Reference) -> bool:
     top = member.home.outer
     if top is None or not isinstance(member.home.owner, ast.Role) or member.place == name.span:
         return False
-    return name.text in BUILT_IN or bool(top.find(name.text, ast.Function))
+    return name.text in BUILT_IN_CALLS or bool(top.find(name.text, ast.Function))
 
 
 def _restrict(name: ast.Ident, reference: Reference, *, has_suffix: bool) -> RestrictedName:

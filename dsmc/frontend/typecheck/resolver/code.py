@@ -272,14 +272,15 @@ class CodeResolver(UseResolver):
             return
 
         targets = [found for reference in references for found in reference.declarations]
+        strikes_instances = targets and all(isinstance(found.node, ast.Use) for found in targets)
         visible: list[Declaration] = []
         inner = self.resolution.open(names, clause.when.span, clause)
-        if takes is not Takes.MESSAGE:
+        if takes in (Takes.ROLE, Takes.CONSTANT, Takes.CODE):
             roles = targets if takes is Takes.ROLE else self.resolution.top.list_own(ast.Role)
             visible += (
                 one for role in roles if role.members for one in role.members.list_own(Node)
             )
-        elif not (targets and all(isinstance(target.node, ast.Use) for target in targets)):
+        elif takes is Takes.MESSAGE and not strikes_instances:
             messages = [target.node for target in targets]
             fields = (field for row in self.resolution.fields.values() for field in row)
             visible += (field for field in fields if any(field.parent is one for one in messages))

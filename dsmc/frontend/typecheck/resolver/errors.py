@@ -74,8 +74,10 @@ def _explain(resolution: Resolution, clash: Clash) -> Diagnostic:
 
 def _describe_keyword(clash: Clash) -> str:
     """Return the meaning of an ambiguous word that has no declaration to point at."""
-    if clash.outer is None:
+    if clash.outer is None and clash.inner.name in ("all", "majority", "quorum"):
         return "before `of`, it is also a keyword"
+    if clash.outer is None:
+        return "it is also built in, and this file does not import the declaration"
     if NOWHERE in (clash.inner.place, clash.outer.place):
         end = "receiver" if clash.inner.name == "to" else "sender"
         return f"it is also the {end} of the message"

@@ -12,6 +12,7 @@ from dsmc.frontend.typecheck.resolver import errors
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
     CALLED,
+    GENERIC,
     PER_NODE,
     PROCEDURES,
     STATE,
@@ -30,6 +31,10 @@ BUILT_IN = {word for form, word in WRITTEN if form is Form.FUNCTION} | {
     *("enabled", "network", "reverse", "signed", "suspects"),
     *("Node", "bool", "mutex", "rwlock"),
 }
+#: What code can call without a declaration, also as a method, apart from the library of clocks.
+BUILT_IN_CALLS = BUILT_IN | {word for form, word in WRITTEN if form is Form.METHOD} | {"get"}
+#: The built-in types that take arguments.
+_BUILT_IN_GENERIC = ("bag", "map", "option", "partial_map", "seq", "set")
 
 
 class UseResolver:
@@ -78,6 +83,11 @@ class UseResolver:
             kinds |= ast.Enum
         if not instances:
             declarations = names.find(word.text, kinds)
+            if declarations and self._replaces_built_in(declarations[0], word, kinds):
+                self.resolution.clashes.append(Clash(declarations[0], None, word.span))
+                return Reference(
+                    declarations
+                ), 1  # not recorded, so that a renaming leaves this use
         elif members is None:
             declarations = ()  # the unknown component has been reported
         else:
@@ -89,6 +99,29 @@ class UseResolver:
                 self.resolution.errors.append(error)
         self._record(word, declarations)
         return Reference(declarations, instances), len(instances) + 1
+
+    def _replaces_built_in(self, found: Declaration, word: ast.Ident, kinds: Any) -> bool:
+        """Is it a built-in name in an imported file, and was it `found` in a file that this does not import?
+
+        For a function, a procedure or a variant, only types can tell whether it is taken.
+        """
+        if found.home is not self.resolution.top:
+            return False
+        if isinstance(found.node, ast.Function | ast.Procedure | ast.Variant):
+            return False
+
+        name = word.text
+        if kinds is CALLED:
+            is_built_in = name in BUILT_IN or bool(self.resolution.clocks.find(name, kinds))
+        elif kinds is GENERIC:
+            is_built_in = name in _BUILT_IN_GENERIC or bool(
+                self.resolution.clocks.find(name, kinds)
+            )
+        else:
+            is_built_in = name == "network" and isinstance(found.node, ANY)
+        if not is_built_in:
+            return False
+        return found.place.source in self.resolution.list_unseen_files().get(word.span.source, ())
 
     def select(self, name: ast.Ident, names: Namespace, kinds: Any) -> None:
         """Resolve the name of a step, a label or a variable that may belong to any role.

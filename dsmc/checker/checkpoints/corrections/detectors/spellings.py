@@ -152,6 +152,11 @@ def refines_component(job: Job, _: System) -> bool:
     return _has(job, Corrected.ABSTRACT_COMPONENT)
 
 
+def maps_to_namesake(job: Job, _: System) -> bool:
+    """Return whether a refinement mapping builds an abstract value that has a concrete namesake."""
+    return _has(job, Corrected.ABSTRACT_FIELDS)
+
+
 def narrows_node_variable(job: Job, _: System) -> bool:
     """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
     return _has(job, Corrected.NARROWED_VARIABLE)
