@@ -52,7 +52,7 @@ def test_a_changed_verdict_is_excused_only_by_a_new_warning():
         )
         return run_trial(Spec("planted", text), [law])
 
-    (outcome,) = apply("some(noop) => true", "some(put) => false").outcomes["planted"]
+    (outcome,) = apply("some(noop) => true", "some(noops) => false").outcomes["planted"]
     assert outcome.skipped == "warned with D828"
     assert apply("some(noop) => true", "some(_) => false").list_failures()
 
