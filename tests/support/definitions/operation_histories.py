@@ -7,8 +7,8 @@ from tests.support.definitions.operations import Call, list_outcomes
 
 POOL = """object pool {
   var items: set<0..3> = {}
-  fun add(v: 0..3) = items union {v}
-  fun take -> v: 0..3 when v in items = items minus {v}
+  fun add(item: 0..3) = items union {item}
+  fun take -> item: 0..3 when item in items = items minus {item}
 }
 history h: pool"""
 
