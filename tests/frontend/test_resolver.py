@@ -459,6 +459,30 @@ ABSTRACT_NAMESAKES = {
         "x = done",
         "D219",
     ),
+    "a variant without fields": (
+        "enum Op { put(v: 0..1), nop }\nvar x: Op",
+        "enum Command { put(v: 0..1) }\nvar nop: Command",
+        "x = nop",
+        "D219",
+    ),
+    "an optional enum member": (
+        "enum Phase { idle, done }\nvar x: option<Phase>",
+        "enum Stage { idle }\nvar done: option<Stage>",
+        "x = done",
+        "D219",
+    ),
+    "a message": (
+        "enum Op { put(v: 0..1, k: 0..1), nop }\nvar x: Op",
+        "message put(k: 0..1, v: 0..1)\nrole R { on put(_, _) {} }",
+        "x = put(0, 1)",
+        "D219",
+    ),
+    "the line of a constant": (
+        "enum Mode { weak, strict }\nconst M: Mode = weak\nvar x: bool",
+        "enum Level { weak }\nconst strict = weak",
+        "const M = strict; x = false",
+        "D219",
+    ),
     "a default": (
         "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry = Entry(1)",
         "const K = 1",
@@ -491,6 +515,46 @@ def test_an_abstract_variant_has_its_own_fields(spec, checked):
     assert words(checked(text)) == {"swapped": "violated", "same": "holds"}
     (job,) = load(spec(text))
     assert "abstract-fields" in [found.name for found in list_corrections(job, compile_job(job))]
+
+
+@pytest.mark.parametrize(
+    ("members", "line"),
+    [
+        ("action a(k in {k for k in 0..2 if k != n}) { n := k }", "R.a(1)"),
+        ("fun free() = {k for k in 0..2 if k != n}; action a(k in free()) { n := k }", "R.a(k: 1)"),
+        ("action a(j in 0..1 where exists k in 0..1: k > n, k in 0..2) { n := k }", "R.a(1, 1)"),
+        ("action a(thread in 0..2) { await n == 0; n := thread; await n == thread }", "R.a(1)"),
+    ],
+)
+def test_a_scenario_finds_a_parameter_that_has_a_namesake(spec, checked, members, line):
+    text = f"""role R {{ var n: 0..2; {members} }}
+    scenario taken impossible {{ {line}; ...; expect R.n == 1 }}
+    scenario other impossible {{ {line}; expect R.n == 2 }}"""
+    verdicts = words(checked(text))
+    assert (verdicts["taken"], verdicts["other"]) == ("violated", "holds")
+    (job,) = load(spec(text))
+    assert "scenario-namesakes" in [one.name for one in list_corrections(job, compile_job(job))]
+
+
+@pytest.mark.parametrize("body", ["n := 1", "n := 1; await n == 1; n := 2"])
+@pytest.mark.parametrize("line", ["crash R", "restart R", "tick R", "heal"])
+def test_a_fault_line_matches_no_action(checked, line, body):
+    name = line.split()[0]
+    text = f"""role R {{ var n: 0..2; action {name} {{ {body} }} }}
+    scenario as_fault {{ {line} }}
+    scenario as_action {{ R.{name} }}"""
+    verdicts = words(checked(text))
+    assert (verdicts["as_fault"], verdicts["as_action"]) == ("impossible", "possible")
+
+
+def test_an_action_line_matches_no_restart(checked):
+    text = """var n: 0..2
+    role R { stable k: 0..2; on restart { k := 1; k := 2 }; action restart when n == 1 { skip } }
+    faults { restart R at most 2 }
+    scenario as_fault { crash R; restart R; crash R; expect R.k == 1 }
+    scenario as_action { crash R; R.restart; ... }"""
+    verdicts = words(checked(text))
+    assert (verdicts["as_fault"], verdicts["as_action"]) == ("possible", "impossible")
 
 
 def test_the_condition_of_a_partition_does_not_see_the_members_of_roles(spec):

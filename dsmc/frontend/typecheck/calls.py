@@ -91,6 +91,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
                 names.report_abstract_namesake(scope, ident, function)
     match node:
         case ast.Message():
+            if is_variant:
+                names.report_abstract_namesake(scope, ident, node)
             return message(scope, name, e.arguments, env, e.span)
         case ast.Record():
             return _record(scope, name, node, e, env, hint)

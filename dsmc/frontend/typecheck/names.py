@@ -70,8 +70,8 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
-    is_expected_member = isinstance(hint, t.Enum) and name in hint.members
-    if is_expected_member and declared and isinstance(declared.node, ast.Const | ast.Variable):
+    is_valued = declared and isinstance(declared.node, ast.Const | ast.Variable | ast.Message)
+    if declared and is_valued and _is_expected_member(name, hint):
         report_abstract_namesake(scope, ident, declared.node)
     match declared.node if declared else None:
         case ast.Const():
@@ -99,6 +99,14 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     return (
         x.whole(of) if types.dense(scope, of, ident.span, "the element type of a set") else POISON
     )
+
+
+def _is_expected_member(name: str, hint: Type | None) -> bool:
+    """Is the expected type an enum that has this member, or an option of one?"""
+    wanted = hint.of if isinstance(hint, t.Option) else hint
+    if isinstance(wanted, t.Message) and wanted.name:
+        return name in dict(t.cases(wanted))
+    return isinstance(wanted, t.Enum) and name in wanted.members
 
 
 def report_abstract_namesake(scope: Scope, ident: ast.Ident, concrete: Node) -> None:

@@ -362,6 +362,7 @@ def _starts(scope: Scope, items: Items) -> tuple[Block, ...]:
 def _action(scope: Scope, node: ast.Action, doc: str) -> y.Action:
     with scope.unit():
         params, env = roles.parameters(scope, node.binders, Env({}, Mode.CODE))
+        scope.action_parameters["", node.name.text] = params
         guard = roles.guard(scope, node.when, env)
         body = statements.block(scope, node.body, statements.Frame(env, statements.Style.STEP))
     origin = y.Origin(y.Kind.ACTION, node.name.text).at(node.span)

@@ -19,7 +19,7 @@ from dsmc.frontend.typecheck import (
     temporal,
     types,
 )
-from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope, locate_name
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import system as y
@@ -171,6 +171,9 @@ _MESSAGE_FAULTS = tuple(name for name, form in FAULTS.items() if form.takes is T
 def _scenario(scope: Scope, node: ast.Scenario, doc: str) -> y.Property | None:
     steps = [_step(scope, step) for step in node.steps]
     found = tuple(step for step in steps if step is not None)
+    faults = {step.name for step in found if isinstance(step, y.Take) and step.sort == "fault"}
+    if any(name in faults for _, name in scope.action_parameters):
+        scope.corrected.add(Corrected.SCENARIO_NAMESAKE)
     return (
         y.Scenario(node.name.text, found, node.impossible, doc)
         if len(found) == len(steps)
@@ -237,17 +240,17 @@ def _takes_action(
     labels: list[tuple[str, Value]] = []
     last = path.items[-1]
     role = ""
-    table = scope.declared
     if len(path.items) > 1:
         node = _node(scope, ast.Path(path.items[:-1]).at(path.span))
         if node is None:
             return None
         role = node[0].name
         labels.append(("self", node[1]))
-        table = scope.role_members.get(role, {})
     name = last.text if isinstance(last, ast.Ident) else ""
-    if not role and name not in table and (hosts := _list_hosts(scope, name)):
-        table = scope.role_members[hosts[0]]
+    owner = role
+    if not role and name not in scope.declared and (hosts := _list_hosts(scope, name)):
+        owner = hosts[0]
+    table = scope.role_members.get(owner, {}) if owner else scope.declared
     declared = table.get(name)
     is_start = bool(role) and name == "start" and _has_on_start(scope, role)
     if is_start and declared and isinstance(declared.node, ast.Action | ast.Timeout):
@@ -256,9 +259,8 @@ def _takes_action(
         message = "`start` is ambiguous"
         scope.problems.add("D219", last.span, message, label=label, help=help, notes=notes)
     match declared.node if declared else None:
-        case ast.Action(binders=binders) | ast.Timeout(binders=binders):
-            types = scope.parameter_types
-            params = {i.text: types.get((id(b), i.text)) for b in binders for i in b.names}
+        case ast.Action() | ast.Timeout():
+            params = {param.name: param.type for param in scope.action_parameters[owner, name]}
         case _ if is_start:
             name, params = "on start", {}
         case _:
@@ -266,6 +268,8 @@ def _takes_action(
             scope.unknown(name, path.span, "action", known)
             return None
     labels += _labels(scope, params, arguments, path.span)
+    if any(ir_names.written(label) != label for label, _ in labels):
+        scope.corrected.add(Corrected.SCENARIO_NAMESAKE)
     return y.Take("action", name, role, tuple(labels))
 
 
@@ -287,7 +291,7 @@ def _has_on_start(scope: Scope, role: str) -> bool:
 
 def _labels(
     scope: Scope,
-    params: dict[str, t.Type | None],
+    params: dict[str, t.Type],
     arguments: tuple[ast.Expr | ast.NamedArgument, ...],
     span: Span,
 ) -> list[tuple[str, Value]]:
@@ -302,7 +306,7 @@ def _labels(
         name = expanded.get(name, name)
         value = argument.value if isinstance(argument, ast.NamedArgument) else argument
         if named and name not in names:
-            scope.unknown(name, argument.span, "parameter", names)
+            scope.unknown(name, argument.span, "parameter", expanded)
         if isinstance(value, ast.Name) and value.ident.text == "_":
             continue
         of = params.get(name)
@@ -398,16 +402,18 @@ def _takes_fault(scope: Scope, step: ast.TakesFault) -> y.Take | None:
 
 
 def _takes_node_fault(scope: Scope, step: ast.TakesFault) -> y.Take | None:
-    """The word may also name an action of the node, or be the `timeout` of a `receive`."""
+    """The word may also be the `timeout` of a `receive`. Any other word names an action of the node."""
     node = _node(scope, step.path)
     if node is None:
         return None
     role, word = node[0].name, step.fault
-    if word not in (*_NODE_FAULTS, "timeout") and f"{role}.{word}" not in action_names(scope):
+    is_action = word not in (*_NODE_FAULTS, "timeout")
+    if is_action and f"{role}.{word}" not in action_names(scope):
         scope.unknown(word, step.span, "node fault", _NODE_FAULTS, few=True)
     elif step.arguments or step.sender or step.to:
         scope.problems.add("D311", step.span, f"`{word}` takes only a node")
-    return y.Take("fault", word, role, () if word == "outage" else (("self", node[1]),))
+    sort = "action" if is_action else "fault"
+    return y.Take(sort, word, role, () if word == "outage" else (("self", node[1]),))
 
 
 def split(scope: Scope, groups: ast.Groups) -> tuple[frozenset[int], ...]:

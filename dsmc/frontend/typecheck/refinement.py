@@ -17,6 +17,7 @@ from dsmc.frontend.typecheck import (
     abstract_values,
     constants,
     expressions,
+    names,
     program,
     types,
     variables,
@@ -236,11 +237,16 @@ class _Refines:
 
     def _evaluate(self, written: ast.Expr) -> ast.Expr | x.Lit:
         """Evaluate a `const` line. A member of an abstract enum is left for the abstract spec to resolve."""
-        name = written.ident.text if isinstance(written, ast.Name) else ""
-        if name in self._abstract.members and name not in self._scope.constants:
-            return written
-        e = expressions.infer(self._scope, written, CONSTANT)
-        return _export(constants.value_of(self._scope, e), written.span, self._abstract)
+        scope = self._scope
+        if isinstance(written, ast.Name) and written.ident.text in self._abstract.members:
+            name = written.ident
+            namesake = scope.constants.get(name.text)
+            if namesake is None:
+                return written
+            if isinstance(namesake.type, t.Enum | t.Message):
+                names.report_abstract_namesake(scope, name, scope.declared[name.text].node)
+        e = expressions.infer(scope, written, CONSTANT)
+        return _export(constants.value_of(scope, e), written.span, self._abstract)
 
     def _bind_types(self) -> None:
         """Replace each abstract type by that in its line of the block, or by a concrete one of its name."""

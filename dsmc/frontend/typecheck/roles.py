@@ -196,6 +196,8 @@ def _quorum_handler(scope: Scope, member: ast.QuorumHandler, frame: Frame) -> Qu
 
 def _action(scope: Scope, member: ast.Action | ast.Timeout, frame: Frame, doc: str) -> RoleAction:
     params, env = parameters(scope, member.binders, frame.env)
+    assert env.role is not None
+    scope.action_parameters[env.role.name, member.name.text] = params
     if isinstance(member, ast.Timeout):  # the order decides how local names are numbered
         when = guard(scope, member.when, env)
         body = statements.block(scope, member.body, replace(frame, env=env))
@@ -212,8 +214,6 @@ def parameters(
 ) -> tuple[tuple[Param, ...], Env]:
     """The parameters of an action or a law."""
     bound, inner = binding.bind(scope, binders, None, env, allows_wide=True)
-    declared = ((id(binder), ident.text) for binder in binders for ident in binder.names)
-    scope.parameter_types.update(zip(declared, (b.type for b in bound), strict=False))
     return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner
 
 

@@ -19,7 +19,7 @@ from dsmc.ir import types as t
 from dsmc.ir.history import History
 from dsmc.ir.names import numbered, own, split_qualified, written
 from dsmc.ir.protocol import LabelTest, Proc
-from dsmc.ir.system import EventDecl, Function, Variable
+from dsmc.ir.system import EventDecl, Function, Param, Variable
 from dsmc.ir.types import Type
 
 
@@ -43,6 +43,7 @@ class Corrected(enum.Enum):
     QUORUM_OF_NODES = enum.auto()
     ABSTRACT_COMPONENT = enum.auto()
     ABSTRACT_FIELDS = enum.auto()
+    SCENARIO_NAMESAKE = enum.auto()
 
 
 class Env(Frozen):
@@ -147,8 +148,8 @@ class Scope:
         self.functions_named: dict[str, list[ast.Function]] = {}
         self.labels: dict[str, frozenset[str]] = {}  # of the processes of a role
         self.label_tests: set[LabelTest] = set()
-        #: By the `id` of the binder and the name, because instances share their spans.
-        self.parameter_types: dict[tuple[int, str], Type] = {}
+        #: The parameters of each action, by its role and name. They may have got a suffix from `fresh`.
+        self.action_parameters: dict[tuple[str, str], tuple[Param, ...]] = {}
         self.all_labels: list[str] = []
         self.threads = 1  # the most threads that a node has
         self.senders: dict[str, t.Role | t.NodeId] = {}  # of a kind of message

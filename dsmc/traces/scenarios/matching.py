@@ -312,10 +312,13 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
     title = "" if origin.labels else origin.text
     # Faults derive these variants from the node's own steps.
     is_variant = origin.is_interrupted or origin.fault in (MUTATE, *THROWING)
+    # An action may be named like a fault or a recovery, and a crash can also interrupt a restart.
+    is_written = origin.written_kind in _PLAIN or is_variant
+    is_plain = is_written and origin.construct is not y.Construct.RESTART and title == line.name
+    is_named_action = is_plain or origin.starts == line.name
     match line.sort:
         case "action":
-            is_plain = (origin.written_kind in _PLAIN or is_variant) and title == line.name
-            return is_plain or origin.starts == line.name
+            return is_named_action
         case "process":
             is_code = (
                 origin.written_kind in _OF_PROCESS
@@ -323,6 +326,10 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
                 or y.Variant.SLOW in origin.variants
             )
             return is_code and line.name in ("", *origin.starts_at)
+        case _ if origin.is_interrupted and line.name in ("crash", "outage"):
+            return title == line.name  # as for an outage that interrupts several nodes
+        case _ if is_named_action and line.name != "timeout":
+            return False
         case _:
             names = () if y.Variant.UNGUARDED in origin.variants else (title, _CALLED.get(title))
             return line.name in names or (line.name == origin.fault == "duplicate")

@@ -602,4 +602,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`refines` built an abstract variant from the fields of its concrete namesake",
         spellings.maps_to_namesake,
     ),
+    Correction(
+        "scenario-namesakes",
+        "a scenario missed a parameter that had a namesake, or took an action for a fault",
+        spellings.scripts_namesake,
+    ),
 )

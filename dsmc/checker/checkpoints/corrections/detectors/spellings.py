@@ -157,6 +157,11 @@ def maps_to_namesake(job: Job, _: System) -> bool:
     return _has(job, Corrected.ABSTRACT_FIELDS)
 
 
+def scripts_namesake(job: Job, _: System) -> bool:
+    """Return whether a scenario names a parameter like another local, or a fault like an action."""
+    return _has(job, Corrected.SCENARIO_NAMESAKE)
+
+
 def narrows_node_variable(job: Job, _: System) -> bool:
     """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
     return _has(job, Corrected.NARROWED_VARIABLE)
