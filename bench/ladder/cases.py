@@ -39,11 +39,13 @@ _SPIN_SIZES = {
     "paxos": [{"PROPOSERS": p, "ACCEPTORS": a} for p, a in ((2, 3), (2, 4), (2, 5), (3, 3))],
     "abd": [{"N": n, "CLIENTS": c} for n, c in ((3, 2), (4, 2), (5, 2), (3, 3))],
 }
+#: The Promela models have no faults, and a `faults` block that no model uses is an error.
+_SPIN_REMOVED = {"abd": "faults { crash Replica at most F }"}
 
 
 @dataclass(frozen=True)
 class Case:
-    """A model of a spec. `body` defines a model that the file lacks; deleting `removed` adds a bug."""
+    """A model of a spec. `body` defines a model that the file lacks, and the text `removed` is deleted."""
 
     name: str
     spec: Path
@@ -206,6 +208,7 @@ def list_spin_cases(*, quick: bool) -> Iterator[Case]:
                 " ".join(["spin", protocol, *constants]),
                 SPECS[protocol],
                 body="".join(f"const {c}; " for c in constants) + "faults {}; expect all hold",
+                removed=_SPIN_REMOVED.get(protocol, ""),
                 promela=Promela(
                     f"{protocol}_channels", tuple(f"-D{c}" for c in constants), estimate
                 ),

@@ -279,6 +279,7 @@ MECHANISMS = (
             _BENCH / "field/group_commit_fixed.dsm",
             body="faults { crash Client, Reader at most 1; lose at most 1 }; "
             "expect all_or_nothing holds; expect no_deadlock violated",
+            removed="faults { crash Client, Reader at most 1 }",
         ),
         states=3_000_000,
     ),

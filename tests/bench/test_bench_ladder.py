@@ -14,6 +14,7 @@ from bench.peers import spin
 from bench.peers.tools import Measured, Verdict, built
 from dsmc import Options, load
 from dsmc.checker.api import check
+from dsmc.frontend.static_warnings import refuse_static_doubts
 from dsmc.reduce.plan import NO_REDUCTIONS
 
 CASES = {c.name: c for c in (*list_verdict_cases(quick=False), *list_spin_cases(quick=False))}
@@ -36,11 +37,19 @@ def verify(case, folder, old="", new=""):
     return built(commands, folder, 600, spin.read_result)
 
 
-@pytest.mark.not_in_ci(but=["liveness cap, safety alone", "spin paxos PROPOSERS=2 ACCEPTORS=3"])
+@pytest.mark.not_in_ci(
+    but=[
+        "liveness cap, safety alone",
+        "spin paxos PROPOSERS=2 ACCEPTORS=3",
+        "spin abd N=3 CLIENTS=2",
+    ]
+)
 @pytest.mark.parametrize("name", CASES)
-def test_every_case_has_expectations(name, tmp_path):
+def test_every_case_has_expectations_and_no_doubt(name, tmp_path):
     assert CASES[name].removed in CASES[name].spec.read_text()
-    assert load_case(CASES[name], tmp_path).expectations
+    job = load_case(CASES[name], tmp_path)
+    assert job.expectations
+    refuse_static_doubts(job)
 
 
 def test_no_model_of_a_design_is_left_out():
