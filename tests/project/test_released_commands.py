@@ -26,6 +26,8 @@ def _accept(file, *lines):
     return f"sed -i.old 's/expect all hold/&{added}/' {file}"
 
 
+#: For a command that looks for dead code or vacuity beside a violation.
+_KEEP_GOING = 'dsmc() { command dsmc "$@" --keep-going; }'
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
     # These passed beside a violation in a log, an unfinished id, or code that fails after a restart.
@@ -88,10 +90,18 @@ PREPARATIONS = {
         "loose.dsm", "all_or_compensated excuses exactly_once", "calm vacuous"
     ),
     # The run of a violated reading is now written beside the other traces of its model.
-    ("release_33818787", "strict_in_ci"): "mkdir out && ln -s plain out/plain-excused",
+    ("release_33818787", "strict_in_ci"): (
+        f"mkdir out && ln -s plain out/plain-excused && {_KEEP_GOING}"
+    ),
+    ("release_33818787", "suggested_lines"): _KEEP_GOING,
+    # A property that is vacuous in every model is unknown.
+    ("release_d6a2fc16", "client"): (
+        "sed -i.old 's/HOLDS and result.vacuity/UNKNOWN and result.vacuity/' client.py"
+    ),
     # This client asserts twice that only a strict check fails on them.
     ("release_33818787", "client"): (
-        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py"
+        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d; s/threads=1)/threads=1, keep_going=True)/'"
+        " client.py"
     ),
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
