@@ -100,8 +100,8 @@ PREPARATIONS = {
     ),
     # This client asserts twice that only a strict check fails on them.
     ("release_33818787", "client"): (
-        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d; s/threads=1)/threads=1, keep_going=True)/'"
-        " client.py"
+        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py;"
+        " sed -i.old 's/threads=1)/threads=1, keep_going=True)/' client.py"
     ),
 }
 #: The upgrade steps of the changelog, for the specs of a release that need them.
