@@ -483,6 +483,42 @@ ABSTRACT_NAMESAKES = {
         "const M = strict; x = false",
         "D219",
     ),
+    "an alias": (
+        "type Slot = 0..1\nvar x: set<Slot>",
+        "type Slot = 0..0",
+        "x = {s for s in Slot}",
+        "D219",
+    ),
+    "the default of a variant": (
+        "enum Op { put(v: 0..1 = 0) }\nvar x: Op",
+        "enum Op { put(v: 0..1 = 1) }",
+        "x = put()",
+        "D219",
+    ),
+    "the default of a qualified variant": (
+        "enum Op { put(v: 0..1 = 0) }\nvar x: Op",
+        "enum Op { put(v: 0..1 = 1) }",
+        "x = Op.put()",
+        "D219",
+    ),
+    "a constant in the default of a record": (
+        "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry",
+        "const K = 1\nrecord Entry { v: 0..1 = K }",
+        "const K = 0; x = Entry()",
+        "D219",
+    ),
+    "a default within a default": (
+        "record In { v: 0..1 = 0 }\nrecord Out { inner: In = In() }\nvar x: Out",
+        "record In { v: 0..1 = 1 }\nrecord Out { inner: In = In() }",
+        "x = Out()",
+        "D219",
+    ),
+    "a variant without an expected type": (
+        "enum Op { put(v: 0..1, k: 0..1) }\nvar x: Op",
+        "enum Op { put(k: 0..1, v: 0..1) }",
+        "x = (put(0, 1), 1).0",
+        "D219",
+    ),
     "a default": (
         "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry = Entry(1)",
         "const K = 1",
@@ -504,6 +540,50 @@ def test_no_mapping_reaches_a_namesake_in_the_other_spec(spec, name):
     spec(abstract, "abstract.dsm")
     errors = list_errors(spec, f'{concrete}\nrefines r of "abstract.dsm" {{ {mapping} }}')
     assert [error.code for error in errors] == [code]
+
+
+def test_a_mapping_may_name_the_types_that_both_specs_declare_alike(spec, checked):
+    common = """const K = 1
+    type Slot = 0..K
+    enum Op { put(v: Slot = K) }
+    record Entry { op: Op, slot: Slot = 0 }
+    """
+    spec(common + "var x: set<Slot> = {0, 1}\nvar entry: Entry = Entry(put(1), 0)", "abstract.dsm")
+    text = """var n: bool
+    refines r of "abstract.dsm" { x = {s for s in Slot}; entry = Entry(Op.put()) }"""
+    assert words(checked(common + text)) == {"r": "holds"}
+
+
+@pytest.mark.parametrize("name", ["U", "T"])
+def test_a_function_does_not_capture_the_parameter_of_a_type(spec, checked, name):
+    text = f"""type Inner<A> = option<A>
+    type Outer<{name}> = Inner<({name}, bool)>
+    fun count_values<T>(unused: Outer<0..1>, sample: T) = {{value for value in T}}.len
+    var o: Outer<0..1>
+    var n: 2..3 = 2
+    invariant i {{ count_values(o, n) != 2 }}"""
+    assert words(checked(text)) == {"i": "violated"}
+    (job,) = load(spec(text))
+    corrections = [found.name for found in list_corrections(job, compile_job(job))]
+    assert ("nested-type-parameter" in corrections) == (name == "T")
+
+
+@pytest.mark.parametrize("label", ["waiting", "total"])
+def test_joined_instances_share_no_label(spec, checked, label):
+    text = f"""component C {{
+      joint total
+      shared var total: 0..1
+      var k: 0..1
+      proc go() {{ k := 1; {label}: await k == 0 }}
+    }}
+    use a: C
+    use b: C with a
+    role R {{ process {{ a.go(); b.go() }} }}
+    invariant i {{ R.a.k == 1 implies R.at(b.{label}) }}"""
+    assert words(checked(text))["i"] == "violated"
+    (job,) = load(spec(text))
+    corrections = [found.name for found in list_corrections(job, compile_job(job))]
+    assert ("joint-label" in corrections) == (label == "total")
 
 
 def test_an_abstract_variant_has_its_own_fields(spec, checked):

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, sparse_sets, types
-from dsmc.frontend.typecheck.scope import Scope
+from dsmc.frontend.typecheck.scope import Corrected, Scope
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import types as t
@@ -14,6 +15,14 @@ from dsmc.ir.signatures import join
 from dsmc.ir.types import Type
 
 Bindings: TypeAlias = "dict[str, Type | int]"
+_Arguments: TypeAlias = "dict[str, _Argument]"
+
+
+class _Argument(NamedTuple):
+    """An argument of a generic record or alias, and those of the declaration in which it is written."""
+
+    written: ast.Type | ast.Expr
+    aliases: _Arguments
 
 
 def fits(scope: Scope, node: ast.Function, args: list[x.Expr]) -> Bindings | None:
@@ -31,7 +40,7 @@ def fits(scope: Scope, node: ast.Function, args: list[x.Expr]) -> Bindings | Non
 
 def _unify(
     scope: Scope, written: ast.Type | ast.Expr, given: Type, generic: set[str],
-    bindings: Bindings, aliases: dict[str, ast.Type | ast.Expr],
+    bindings: Bindings, aliases: _Arguments,
 ) -> bool:  # fmt: skip
     """Can the written type become the given one? Binds type parameters on the way.
 
@@ -39,8 +48,9 @@ def _unify(
     """
     match written, given:
         case ast.TypeName(name) | ast.Name(name), _ if name.text in aliases:
-            return _unify(scope, aliases[name.text], given, generic, bindings, {})
-        case ast.TypeName(name) | ast.Name(name), _ if name.text in generic:
+            argument = aliases[name.text]
+            return _unify(scope, argument.written, given, generic, bindings, argument.aliases)
+        case ast.TypeName(name) | ast.Name(name), _ if name.text in generic and not aliases:
             return _bind(bindings, name.text, given)
         case ast.RangeType(low, high), t.Int():
             return _unify_range(scope, low, high, given, generic, bindings, aliases)
@@ -90,18 +100,9 @@ def _bind(bindings: Bindings, name: str, given: Type) -> bool:
 
 def _unify_range(
     scope: Scope, low: ast.Expr, high: ast.Expr, given: t.Int, generic: set[str],
-    bindings: Bindings, aliases: dict[str, ast.Type | ast.Expr],
+    bindings: Bindings, aliases: _Arguments,
 ) -> bool:  # fmt: skip
-    end: ast.Type | ast.Expr = high
-    if isinstance(end, ast.Name) and end.ident.text in aliases:
-        end = aliases[end.ident.text]
-    name = (
-        end.ident.text
-        if isinstance(end, ast.Name)
-        else end.name.text
-        if isinstance(end, ast.TypeName)
-        else ""
-    )
+    name = _follow(_get_name(high), aliases)
     if name in generic:
         known = bindings.get(name, given.high)
         bindings[name] = max(known, given.high) if isinstance(known, int) else given.high
@@ -109,17 +110,34 @@ def _unify_range(
     return constants.integer(scope, low) is not None
 
 
+def _follow(name: str, aliases: _Arguments) -> str:
+    """Return the name that the function's own text gives as the argument for a name, if it gives one."""
+    while name in aliases:
+        written, aliases = aliases[name]
+        name = _get_name(written)
+    return "" if aliases else name
+
+
+def _get_name(written: ast.Type | ast.Expr) -> str:
+    match written:
+        case ast.TypeName(name) | ast.Name(name):
+            return name.text
+    return ""
+
+
 def _unify_declared(
     scope: Scope, name: str, arguments: tuple[ast.Type | ast.Expr, ...], given: Type,
-    generic: set[str], bindings: Bindings, aliases: dict[str, ast.Type | ast.Expr],
+    generic: set[str], bindings: Bindings, aliases: _Arguments,
 ) -> bool:  # fmt: skip
     declared = scope.declared.get(name)
-    inner = {
-        p.text: aliases.get(a.name.text, a) if isinstance(a, ast.TypeName) else a
-        for p, a in zip(
-            getattr(declared and declared.node, "parameters", ()), arguments, strict=False
-        )
-    }
+    parameters = getattr(declared and declared.node, "parameters", ())
+    inner = {p.text: _Argument(a, aliases) for p, a in zip(parameters, arguments, strict=False)}
+
+    nested = (part for a in arguments if not isinstance(a, ast.TypeName) for part in inside(a))
+    shared_names = {part.text for part in nested if isinstance(part, ast.Ident)} & generic
+    if any(_follow(shared, aliases) != shared for shared in shared_names):
+        scope.corrected.add(Corrected.NESTED_PARAMETER)
+
     match declared.node if declared else None, given:
         case ast.TypeAlias_(_, _, of), _:
             return _unify(scope, of, given, generic, bindings, inner)

@@ -188,6 +188,8 @@ def find_enum(scope: Scope, ident: ast.Ident, hint: Type | None) -> Type | None:
             help=f"write {listed}",
         )
         return t.UNKNOWN
+    if not chosen and scope.has_abstract_namesake(f"{enums[0][0]}.{ident.text}"):
+        report_abstract_namesake(scope, ident, scope.declared[enums[0][0]].node)
     return types.lookup(scope, (chosen or enums)[0][0], ident.span) or t.UNKNOWN
 
 

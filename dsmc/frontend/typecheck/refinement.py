@@ -28,6 +28,7 @@ from dsmc.frontend.typecheck.expansion.threads import ThreadCount
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
 from dsmc.frontend.typecheck.protocol import Items
+from dsmc.frontend.typecheck.resolver.namespaces import ANY
 from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
@@ -39,6 +40,7 @@ from dsmc.ir.protocol import Abstraction, Program
 from dsmc.ir.retype import retype
 
 _ALWAYS_HIDDEN = (y.Storage.INTERNAL, y.Storage.CONTROL, y.Storage.LOCAL)
+_TYPES = (ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_)
 #: The value of a thread count that is not set.
 _UNSET = ast.Nothing()
 
@@ -113,6 +115,8 @@ class _Refines:
         self._abstract, self._items = spec.declare({})
         #: The concrete type for each role of the abstract spec that has one.
         self._roles: dict[t.Role, t.Type] = {}
+        #: The types and variants that the two specs declare differently, with their concrete types.
+        self._namesakes: dict[str, Node] = {}
 
     @property
     def _has_failed(self) -> bool:
@@ -310,6 +314,8 @@ class _Refines:
         ]
         known = [variable.name for variable in declared]
         given = self._index_lines(self._list_mentioned_variables(), "variable", known)
+        self._collect_namesakes()
+        self._report_namesakes()
         scope = self._extend_scope()
         mapped = {}
         for variable in declared:
@@ -386,17 +392,70 @@ class _Refines:
             scope.fields[own(name)] = imported  # see `Scope.find_fields`
             scope.fields.setdefault(name, imported)
 
-        kinds = (ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_)
-        for name in self._list_declared(*kinds):
+        for name in self._list_declared(*_TYPES):
             self._import_type(scope, name)
         return scope
+
+    def _report_namesakes(self) -> None:
+        """Report each use, in a mapping, of a type or a variant that the two specs declare differently."""
+        lines = (item for item in self._node.items if isinstance(item, ast.Mapped))
+        for part in (part for line in lines for part in inside(line.value)):
+            match part:
+                case (
+                    ast.Name(ast.Ident(name))
+                    | ast.TypeName(ast.Ident(name))
+                    | ast.GenericType(name)
+                ):
+                    if name in self._namesakes:
+                        use = ast.Ident(name).at(part.span)
+                        names.report_abstract_namesake(self._scope, use, self._namesakes[name])
+
+    def _collect_namesakes(self) -> None:
+        """Repeat the search until it finds no more, because a default that names a namesake differs too."""
+        while len(found := dict(self._find_namesakes())) > len(self._namesakes):
+            self._namesakes = found
+
+    def _find_namesakes(self) -> Iterator[tuple[str, Node]]:
+        """Yield each type or variant that is known to differ, with the concrete declaration of its type."""
+        concrete = self._scope
+        for name in self._list_declared(*_TYPES):
+            twin = concrete.declared.get(name)
+            if twin is None or not isinstance(twin.node, ANY):
+                continue
+            if name in self._abstract.types:
+                is_same = retype(self._abstract.types[name], self._roles) == concrete.types.get(
+                    name
+                )
+            else:  # it has type parameters
+                is_same = self._abstract.declared[name].node == twin.node
+            if not is_same:
+                yield name, twin.node
+
+            for constructor in self._list_differing_defaults(name):
+                yield name, twin.node
+                yield constructor, twin.node
+
+    def _list_differing_defaults(self, name: str) -> Iterator[str]:
+        """Yield a record, or the variants of an enum, if the two specs differ only in their defaults."""
+        for key, fields in self._abstract.fields.items():
+            twin = self._scope.fields.get(key)
+            is_record = key.partition("<")[0] == name
+            if twin is None or not (is_record or key.rpartition(".")[0] == name):
+                continue
+            if retype(tuple(fields.types.items()), self._roles) != tuple(twin.types.items()):
+                continue  # the expected type tells them apart
+            is_alike = all(map(self._reads_alike, fields.defaults.values()))
+            if fields.defaults != twin.defaults or not is_alike:
+                yield name if is_record else key.rpartition(".")[2]
 
     def _reads_alike(self, default: ast.Expr) -> bool:
         """Does an abstract default keep its meaning among the concrete names? If not, it does not apply."""
         concrete = self._scope
         abstract = self._abstract
         for name in (part.text for part in inside(default) if isinstance(part, ast.Ident)):
-            if name in abstract.constants:
+            if name in self._namesakes:
+                is_alike = False
+            elif name in abstract.constants:
                 is_alike = abstract.constants[name] == concrete.constants.get(name)
             elif name in abstract.types and name in concrete.types:
                 is_alike = abstract.types[name] == concrete.types[name]

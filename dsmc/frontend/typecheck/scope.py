@@ -44,6 +44,7 @@ class Corrected(enum.Enum):
     ABSTRACT_COMPONENT = enum.auto()
     ABSTRACT_FIELDS = enum.auto()
     SCENARIO_NAMESAKE = enum.auto()
+    NESTED_PARAMETER = enum.auto()
 
 
 class Env(Frozen):
@@ -249,6 +250,13 @@ class Scope:
             return fields
         self.corrected.add(Corrected.ABSTRACT_FIELDS)
         return abstract
+
+    def has_abstract_namesake(self, name: str) -> bool:
+        """Return whether, in a refinement mapping, both specs have a variant, with different fields."""
+        abstract = self.fields.get(own(name))
+        if abstract is None:
+            return False
+        return list(abstract.types.items()) != list(self.fields[name].types.items())
 
     @contextmanager
     def with_generics(self, given: dict[str, Type | int]) -> Iterator[None]:

@@ -607,4 +607,14 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a scenario missed a parameter that had a namesake, or took an action for a fault",
         spellings.scripts_namesake,
     ),
+    Correction(
+        "nested-type-parameter",
+        "the parameter of a generic type was taken for a function's type parameter of the same name",
+        spellings.nests_type_parameter,
+    ),
+    Correction(
+        "joint-label",
+        "joined instances shared a label that had the name of a `joint` member",
+        spellings.labels_like_joint_member,
+    ),
 )

@@ -52,7 +52,7 @@ class UsedComponent:
     def qualify(self, member: Declaration) -> str:
         """Return the name that a member of the component has in this instance."""
         name = member.name
-        is_joint = self.group[0] is not self and ast.Ident(name) in self.joint
+        is_joint = _can_be_joint(member) and ast.Ident(name) in self.joint
         # A step and a procedure of a standard component may have one name, by which specs refer to both.
         if isinstance(member.node, ast.Procedure) and self.members.find_own(name, STEPS):
             name = numbered(name, 2)

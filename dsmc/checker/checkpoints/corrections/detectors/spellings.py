@@ -162,6 +162,24 @@ def scripts_namesake(job: Job, _: System) -> bool:
     return _has(job, Corrected.SCENARIO_NAMESAKE)
 
 
+def nests_type_parameter(job: Job, _: System) -> bool:
+    """Return whether a generic type passes on a parameter that is named like one of a function."""
+    return _has(job, Corrected.NESTED_PARAMETER)
+
+
+def labels_like_joint_member(job: Job, _: System) -> bool:
+    """Return whether a component has a label with the name of one of its `joint` members."""
+    items = (item for parsed in list_own_files(job) for item in parsed.file.items)
+    for component in (item for item in items if isinstance(item, ast.Component)):
+        lines = (member for member in component.members if isinstance(member, ast.Joint))
+        joint = {name.text for line in lines for name in line.names}
+        if any(
+            isinstance(node, ast.Labelled) and node.label in joint for node in inside(component)
+        ):
+            return True
+    return False
+
+
 def narrows_node_variable(job: Job, _: System) -> bool:
     """Return whether a spec reads `p.x` of a `Node`, and the first role's `x` has the narrower type."""
     return _has(job, Corrected.NARROWED_VARIABLE)
