@@ -676,3 +676,44 @@ def test_a_name_that_looks_like_a_value_is_reported_despite_a_namesake(spec, cod
     with pytest.raises(SpecError) as raised:
         check(job)
     assert "D828" in [error.code for error in raised.value.diagnostics]
+
+
+@pytest.mark.parametrize("label", ["other", "go"])
+def test_a_label_is_not_the_action_of_its_name(checked, label):
+    text = f"""role R {{
+      var a: bool
+      var b: bool
+      action go when a {{ await b; b := false }}
+      process {{ {label}: b := true; b := false }}
+    }}
+    invariant i {{ R.at({label}) implies enabled(go) }}"""
+    assert words(checked(text))["i"] == "violated"
+
+
+@pytest.mark.parametrize("name", ["other", "mode"])
+def test_a_comparison_does_not_take_a_value_for_an_enum(spec, checked, name):
+    spec("component C { enum mode { fast, slow }\nvar q: bool }", "library.dsm")
+    text = f"""import "library.dsm"
+    use c: C
+    record P {{ fast: c.mode }}
+    fun same(m: c.mode, {name}: P) = match m {{ == {name}.fast => true, else => false }}
+    role R {{ var m: c.mode = c.slow }}
+    invariant i {{ not same(R.m, P(c.slow)) }}"""
+    assert words(checked(text))["i"] == "violated"
+
+
+@pytest.mark.parametrize("callback", ["other", "job"])
+def test_a_function_named_handled_asks_about_no_callback(checked, callback):
+    text = f"""component Inner {{
+      var is_done: bool
+      fun handled(v: bool) = v
+      action go(job in {{true}}) {{ is_done := handled(job) }}
+    }}
+    component Outer {{
+      use inner: Inner
+      var unhandled: bool
+      callback {callback}() {{ skip }}
+    }}
+    role R {{ use outer: Outer }}
+    invariant i {{ not R.outer.inner.is_done }}"""
+    assert words(checked(text))["i"] == "violated"

@@ -55,6 +55,10 @@ from dsmc.ir.system import (
 def processes(program: Program) -> Program:
     """Make steps of the processes."""
     taken = {step.name for step in program.steps}
+    for code in program.codes:
+        # An action that waits is no step yet, but properties find it by this name, which no label may take.
+        actions = (process.action for process in code.processes if process.action)
+        taken.update(f"{code.role.name}.{action.name}" for action in actions)
     constraints = set(taken)
     labels: dict[LabelTest, x.Expr] = {}
     stopped: list[x.Expr] = []

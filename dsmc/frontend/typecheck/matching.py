@@ -13,6 +13,7 @@ from dsmc.frontend.typecheck import (
     alternatives,
     constructors,
     expressions,
+    names,
     operators,
     patterns,
 )
@@ -255,7 +256,7 @@ class _ArmChecker:
 
     def _compare(self, written: ast.Expr, value: x.Expr) -> Shape | None:
         """Compare a value with a member of its type, a literal or a constant."""
-        case = _find_member(written, value.type)
+        case = _find_member(self._scope, written, value.type, self._env)
         if case is not None:
             self._test_case(value, case)
             return Shape(case)
@@ -283,9 +284,11 @@ class _ArmChecker:
         self.tests.append(replace(test).at(NOWHERE))
 
 
-def _find_member(written: ast.Expr, of: Type) -> int | None:
+def _find_member(scope: Scope, written: ast.Expr, of: Type, env: Env) -> int | None:
     """Return the case without fields that an expression names, as `red` or as `Color.red`."""
     match written:
+        case ast.Name(name) | ast.Member(ast.Name(name)) if names.is_value(scope, name.text, env):
+            return None  # a value, or its instance, may be named like an enum that it cannot see
         case ast.Name(name):
             case = constructors.find_case(name.text, of)
         case ast.Member(ast.Name(enum), name):

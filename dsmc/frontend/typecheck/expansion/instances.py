@@ -208,7 +208,7 @@ class RoleExpander:
         code = list(self._expand_members(others, copier))
         if _HANDLED in component.span.text:  # most components need no search
             names = [callback.name.text for callback in callbacks]
-            answers = {name: f"{use.name.text}.{name}" in handlers for name in names}
+            answers = {inner.prefix + name: f"{use.name.text}.{name}" in handlers for name in names}
             code = [_answer_handled(member, answers) for member in code]
         code = [_hide(member, component) if member.span in own_spans else member for member in code]
         buffered = _list_buffered(code)
@@ -516,9 +516,9 @@ def _answer_handled(node: Any, answers: dict[str, bool]) -> Any:
     """Replace each `handled(f)` by whether the role has a handler for the callback `f`."""
     match node:
         case ast.Call(ast.Name(function), (ast.Name(name),)) if (
-            function.span.text == _HANDLED and name.span.text in answers
+            function.span.text == _HANDLED and name.text in answers
         ):
-            return ast.Truth(answers[name.span.text]).at(node.span)
+            return ast.Truth(answers[name.text]).at(node.span)
     return _map_children(node, lambda child: _answer_handled(child, answers))
 
 
