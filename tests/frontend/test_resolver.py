@@ -27,6 +27,11 @@ pytestmark = pytest.mark.verdicts
 SENDER = "message M(v: 0..2)\nrole S[2] { on start { send M(1) to R } }\n"
 
 
+def is_corrected(path, name):
+    (job,) = load(path)
+    return name in [found.name for found in list_corrections(job, compile_job(job))]
+
+
 def write_role(members, top_level=""):
     return f"{SENDER}{top_level}\nrole R {{ var n: 0..2\n{members} }}"
 
@@ -563,9 +568,7 @@ def test_a_function_does_not_capture_the_parameter_of_a_type(spec, checked, name
     var n: 2..3 = 2
     invariant i {{ count_values(o, n) != 2 }}"""
     assert words(checked(text)) == {"i": "violated"}
-    (job,) = load(spec(text))
-    corrections = [found.name for found in list_corrections(job, compile_job(job))]
-    assert ("nested-type-parameter" in corrections) == (name == "T")
+    assert is_corrected(spec(text), "nested-type-parameter") == (name == "T")
 
 
 @pytest.mark.parametrize("label", ["waiting", "total"])
@@ -581,9 +584,7 @@ def test_joined_instances_share_no_label(spec, checked, label):
     role R {{ process {{ a.go(); b.go() }} }}
     invariant i {{ R.a.k == 1 implies R.at(b.{label}) }}"""
     assert words(checked(text))["i"] == "violated"
-    (job,) = load(spec(text))
-    corrections = [found.name for found in list_corrections(job, compile_job(job))]
-    assert ("joint-label" in corrections) == (label == "total")
+    assert is_corrected(spec(text), "joint-label") == (label == "total")
 
 
 def test_an_abstract_variant_has_its_own_fields(spec, checked):
@@ -679,7 +680,7 @@ def test_a_name_that_looks_like_a_value_is_reported_despite_a_namesake(spec, cod
 
 
 @pytest.mark.parametrize("label", ["other", "go"])
-def test_a_label_is_not_the_action_of_its_name(checked, label):
+def test_a_label_is_not_the_action_of_its_name(spec, checked, label):
     text = f"""role R {{
       var a: bool
       var b: bool
@@ -688,6 +689,7 @@ def test_a_label_is_not_the_action_of_its_name(checked, label):
     }}
     invariant i {{ R.at({label}) implies enabled(go) }}"""
     assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "label-as-action") == (label == "go")
 
 
 @pytest.mark.parametrize("name", ["other", "mode"])
@@ -700,10 +702,34 @@ def test_a_comparison_does_not_take_a_value_for_an_enum(spec, checked, name):
     role R {{ var m: c.mode = c.slow }}
     invariant i {{ not same(R.m, P(c.slow)) }}"""
     assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "compared-namesake") == (name == "mode")
+
+
+@pytest.mark.parametrize("name", ["other", "mode"])
+def test_a_comparison_does_not_take_a_role_for_an_enum(spec, checked, name):
+    spec("component C { enum mode { fast, slow }\nvar q: bool }", "library.dsm")
+    text = f"""import "library.dsm"
+    use c: C
+    role {name} {{ var fast: c.mode = c.slow }}
+    role R {{ var m: c.mode = c.slow }}
+    invariant i {{ match R.m {{ == {name}.fast => false, else => true }} }}"""
+    assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "compared-namesake") == (name == "mode")
+
+
+def test_a_comparison_with_a_qualified_member_covers_its_case(spec, checked):
+    text = """enum Mode { fast, slow }
+    enum Op { stay, put(v: bool) }
+    var m: Mode
+    var op: Op
+    invariant i { match m { == Mode.fast => true, == Mode.slow => false } }
+    invariant j { match op { == Op.stay => true, put(_) => false } }"""
+    assert words(checked(text)) == {"i": "holds", "j": "holds"}
+    assert not is_corrected(spec(text), "compared-namesake")
 
 
 @pytest.mark.parametrize("callback", ["other", "job"])
-def test_a_function_named_handled_asks_about_no_callback(checked, callback):
+def test_a_function_named_handled_asks_about_no_callback(spec, checked, callback):
     text = f"""component Inner {{
       var is_done: bool
       fun handled(v: bool) = v
@@ -717,3 +743,4 @@ def test_a_function_named_handled_asks_about_no_callback(checked, callback):
     role R {{ use outer: Outer }}
     invariant i {{ not R.outer.inner.is_done }}"""
     assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "own-handled") == (callback == "job")

@@ -21,7 +21,7 @@ from dsmc.frontend.typecheck.constructors import Constructor
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.exhaustiveness import Coverage, Shape
 from dsmc.frontend.typecheck.expansion.markers import BoundName
-from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Form
@@ -287,13 +287,19 @@ class _ArmChecker:
 def _find_member(scope: Scope, written: ast.Expr, of: Type, env: Env) -> int | None:
     """Return the case without fields that an expression names, as `red` or as `Color.red`."""
     match written:
-        case ast.Name(name) | ast.Member(ast.Name(name)) if names.is_value(scope, name.text, env):
-            return None  # a value, or its instance, may be named like an enum that it cannot see
         case ast.Name(name):
             case = constructors.find_case(name.text, of)
+            is_member = not names.is_value(scope, name.text, env)
         case ast.Member(ast.Name(enum), name):
             member = constructors.drop_qualifier(name.text)
             case = constructors.find_case(f"{enum.text}.{member}", of)
+            is_member = isinstance(names.find_type(scope, enum, env), t.Enum | t.Message)
         case _:
             return None
-    return None if case is None or constructors.list_fields(of, case) else case
+    if case is None or constructors.list_fields(of, case):
+        return None
+    if not is_member:
+        # A value, a role or an instance may be named like an enum that it cannot see.
+        scope.corrected.add(Corrected.COMPARED_NAMESAKE)
+        return None
+    return case

@@ -45,6 +45,7 @@ class Corrected(enum.Enum):
     ABSTRACT_FIELDS = enum.auto()
     SCENARIO_NAMESAKE = enum.auto()
     NESTED_PARAMETER = enum.auto()
+    COMPARED_NAMESAKE = enum.auto()
 
 
 class Env(Frozen):

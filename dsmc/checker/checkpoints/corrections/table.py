@@ -617,4 +617,19 @@ CORRECTIONS: tuple[Correction, ...] = (
         "joined instances shared a label that had the name of a `joint` member",
         spellings.labels_like_joint_member,
     ),
+    Correction(
+        "label-as-action",
+        "a property took a labelled step for the action of the same name",
+        spellings.labels_like_action,
+    ),
+    Correction(
+        "compared-namesake",
+        "a comparison in a `match` took a value for the member of an enum that is spelled alike",
+        spellings.compares_with_namesake,
+    ),
+    Correction(
+        "own-handled",
+        "a component's own `handled` was taken for the test of another component's callback",
+        spellings.calls_own_handled,
+    ),
 )

@@ -26,6 +26,7 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.faults import PAUSE, SLOW, STOPPING
 from dsmc.ir.flow import list_reached
 from dsmc.ir.fresh import code_of, list_blocks
+from dsmc.ir.names import written
 from dsmc.ir.ops import WRITTEN
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.simplify import simplify_block
@@ -177,6 +178,35 @@ def labels_like_joint_member(job: Job, _: System) -> bool:
             isinstance(node, ast.Labelled) and node.label in joint for node in inside(component)
         ):
             return True
+    return False
+
+
+def labels_like_action(job: Job, system: System) -> bool:
+    """Return whether a step is named like an action that waits, as by its label."""
+    waiting: set[str] = set()
+    for code in unchosen(job).codes:
+        actions = (process.action for process in code.processes if process.action)
+        waiting.update(f"{code.role.name}.{action.name}" for action in actions)
+    return any(written(step.name) in waiting for step in system.actions)
+
+
+def compares_with_namesake(job: Job, _: System) -> bool:
+    """Return whether a `match` compares with a value that is spelled like a member of its enum."""
+    return _has(job, Corrected.COMPARED_NAMESAKE)
+
+
+def calls_own_handled(job: Job, _: System) -> bool:
+    """Return whether a component calls `handled(f)`, and only other components have a callback `f`."""
+    items = (item for parsed in list_own_files(job) for item in parsed.file.items)
+    components = [list(inside(item)) for item in items if isinstance(item, ast.Component)]
+    callbacks = _list_names((node for nodes in components for node in nodes), ast.Callback)
+    for nodes in components:
+        foreign = callbacks - _list_names(nodes, ast.Callback)
+        for node in nodes:
+            match node:
+                case ast.Call(ast.Name(ast.Ident("handled")), (ast.Name(argument),)):
+                    if argument.text in foreign:
+                        return True
     return False
 
 
