@@ -717,6 +717,25 @@ def test_a_comparison_does_not_take_a_role_for_an_enum(spec, checked, name):
     assert is_corrected(spec(text), "compared-namesake") == (name == "mode")
 
 
+@pytest.mark.parametrize("name", ["other", "mode"])
+def test_a_comparison_does_not_take_a_function_for_a_variant(spec, checked, name):
+    spec("component C { enum mode { stay, put(v: 0..1) }\nvar q: bool }", "library.dsm")
+    text = f"""import "library.dsm"
+    component D<T> {{ const V: T; shared fun put(v: 0..1) = V }}
+    use c: C
+    use {name}: D<c.mode> {{ const V = c.stay }}
+    message A(m: c.mode)
+    role R {{
+      var x: bool
+      var n: 0..2
+      on start {{ send A(c.stay) to self }}
+      on A(== {name}.put(n)) {{ x := true }}
+    }}
+    invariant i {{ not R.x }}"""
+    assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "compared-namesake") == (name == "mode")
+
+
 def test_a_comparison_with_a_qualified_member_covers_its_case(spec, checked):
     text = """enum Mode { fast, slow }
     enum Op { stay, put(v: bool) }

@@ -17,7 +17,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import functions, members
 from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName
-from dsmc.frontend.typecheck.scope import Env, Scope
+from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import types as t
 from dsmc.ir.names import written
 from dsmc.ir.selections import Selection
@@ -237,7 +237,11 @@ def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor |
             is_declared = name in scope.members or isinstance(node, ast.Message | ast.Record)
             is_likely = is_declared or _resembles_case(name, of)
             is_case = find_case(name, of) is not None
-            if is_case or (is_likely and not functions.candidates(scope, ident, env)):
+            is_function = bool(functions.candidates(scope, ident, env))
+            if is_case and is_function and name not in list_case_names(of):
+                # An instance may be named like an enum that it cannot see.
+                scope.corrected.add(Corrected.COMPARED_NAMESAKE)
+            elif is_case or (is_likely and not is_function):
                 return Constructor(name, arguments, e.span)
     return None
 

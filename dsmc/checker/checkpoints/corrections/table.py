@@ -624,7 +624,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     ),
     Correction(
         "compared-namesake",
-        "a comparison in a `match` took a value for the member of an enum that is spelled alike",
+        "a comparison in a pattern took a value for the member of an enum that is spelled alike",
         spellings.compares_with_namesake,
     ),
     Correction(

@@ -191,7 +191,7 @@ def labels_like_action(job: Job, system: System) -> bool:
 
 
 def compares_with_namesake(job: Job, _: System) -> bool:
-    """Return whether a `match` compares with a value that is spelled like a member of its enum."""
+    """Return whether a pattern compares with a value that is spelled like a member of its enum."""
     return _has(job, Corrected.COMPARED_NAMESAKE)
 
 
