@@ -98,7 +98,7 @@ def test_the_model_stands_beside_the_requested_one(run_dsmc, tmp_path):
 
 def test_only_a_design_without_a_violation_gets_a_model(run_dsmc, spec):
     path = spec(DIGITS + "invariant shallow { digits[1] + DIGITS < 9 }\n")
-    (report,) = json.loads(run_dsmc("check", path, *LIMIT, "--json").stdout)
+    (report,) = json.loads(run_dsmc("check", path, *LIMIT, "--json", "--keep-going").stdout)
     assert report["explosion"]["model"] is None
 
     (report,) = json.loads(run_dsmc("check", path, *LIMIT, "-p", "deep", "--json").stdout)
