@@ -200,7 +200,7 @@ reachable two {{ R.1.got == 2 }}
     [
         "on M(some(ok(v)), (== v, _)) { got := v }",
         "on M(some(ok(v)), _) when v > 1 { got := v }",
-        "on M(tag: (n, _), result: some(ok(wanted))) { got := n }",
+        "on M(tag: (n, _), result: some(ok(self.wanted))) { got := n }",
         "on 1 of M(some(ok(v)), (== v, true)) { got := v }",
         "process { receive { M(some(ok(v)), (== v, _)) { skip; got := v } } }",
         "process { receive 1 of M(some(ok(v)), (== v, _)) { got := v } }",
