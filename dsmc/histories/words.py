@@ -27,7 +27,9 @@ from dsmc.histories.model import (
 
 _LONGEST = 60
 #: What is shown of a longer text: its first and last characters, and those around a difference.
-_HEAD, _TAIL, _AROUND = 18, 32, 16
+_HEAD = 18
+_TAIL = 32
+_AROUND = 16
 #: The absent value and the separator of elements. Recorded histories use those of EDN.
 _NOTATION = ContextVar("notation", default=("nil", " "))
 _SPEC_NOTATION = ("none", ", ")
@@ -51,7 +53,8 @@ def value(one: Any, others: Iterable[Any] = ()) -> str:
     text = write_whole(one)
     if len(text) <= _LONGEST or _NOTATION.get() == _SPEC_NOTATION:
         return text
-    head, tail = text[:_HEAD], text[-_TAIL:]
+    head = text[:_HEAD]
+    tail = text[-_TAIL:]
     if isinstance(one, frozenset):  # no element is cut in two, if that can be avoided
         head = head[: head.rfind(" ") + 1] or head
         tail = tail[max(tail.find(" "), 0) :]

@@ -242,7 +242,8 @@ class _ArmChecker:
         return self._compare(part, value)
 
     def _check_name(self, name: ast.Ident, value: x.Expr) -> Shape | None:
-        scope, unique = self._scope, self._scope.fresh(name.text)
+        scope = self._scope
+        unique = scope.fresh(name.text)
         if name.text in self.bound:
             self._test_equal(value, self.bound[name.text].value, name.span)
             self.is_exact, self.compares_values = False, True

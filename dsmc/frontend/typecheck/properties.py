@@ -87,7 +87,8 @@ def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | Non
 
 def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
     """`forall x in S where w: p leads to q` means `w and p leads to q` for each x, if q mentions x."""
-    span, binders = trigger.span, list[ast.Binder]()
+    span = trigger.span
+    binders: list[ast.Binder] = []
     while _reaches_goal(trigger):
         assert isinstance(trigger, ast.Quantified)
         binders += trigger.binders
@@ -255,7 +256,8 @@ def _takes_action(
     is_start = bool(role) and name == "start" and _has_on_start(scope, role)
     if is_start and declared and isinstance(declared.node, ast.Action | ast.Timeout):
         notes = (Note(locate_name(declared.node), "`start` is declared here"),)
-        label, help = "it is also the `on start` step", "rename the declaration"
+        label = "it is also the `on start` step"
+        help = "rename the declaration"
         message = "`start` is ambiguous"
         scope.problems.add("D219", last.span, message, label=label, help=help, notes=notes)
     match declared.node if declared else None:

@@ -79,7 +79,8 @@ class InstanceTree:
             components = self.resolution.references[id(use.component)].declarations
             if use.name.text in instances or not components:
                 continue
-            component, members = components[0].node, components[0].members
+            component = components[0].node
+            members = components[0].members
             assert isinstance(component, ast.Component)
             assert members is not None
             if any(component is outer for outer in around):

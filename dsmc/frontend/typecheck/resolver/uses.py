@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Any
 
@@ -37,19 +38,19 @@ BUILT_IN_CALLS = BUILT_IN | {word for form, word in WRITTEN if form is Form.METH
 _BUILT_IN_GENERIC = ("bag", "map", "option", "partial_map", "seq", "set")
 
 
-class UseResolver:
+class UseResolver(ABC):
     """In its methods, `names` is the namespace of the text, and `kinds` the classes that fit there."""
 
     def __init__(self, resolution: Resolution) -> None:
         self.resolution = resolution
 
+    @abstractmethod
     def visit(self, node: Node | None, names: Namespace) -> None:
         """Resolve all names in a node."""
-        raise NotImplementedError
 
+    @abstractmethod
     def enter_component(self, component: Declaration) -> Namespace:
         """Return the members of a component."""
-        raise NotImplementedError
 
     def use(self, name: ast.Ident, names: Namespace, kinds: Any = ANY) -> Reference:
         """Resolve a name that stands by itself."""
