@@ -5,8 +5,9 @@ import pytest
 from dsmc import Options
 from dsmc.analyses.prove import prove
 from dsmc.checker.api import check
-from dsmc.reports.commands.check import proof_text
+from dsmc.reports.commands.prove import build_proof_document
 from dsmc.reports.json import proof_data
+from dsmc.reports.text import render_text
 from tests.support.generator import load_text
 
 COUNTER = "var n: 0..9 = 0\nvar m: 0..9 = 0\naction up when n < 3 { n += 1; m := n }\n"
@@ -49,7 +50,7 @@ def test_a_distant_antecedent_is_unknown():
     assert (proof.results[0].word, proof.results[0].vacuity) == ("holds", None)
     (note,) = proof_data(proof)["notes"]
     assert note.startswith("it is unknown whether p holds vacuously")
-    assert note in proof_text(proof)
+    assert note in render_text(build_proof_document(proof))
 
 
 def test_ctrl_c_keeps_the_proofs(monkeypatch):

@@ -485,7 +485,7 @@ quiescent ends {{ side >= 0 }}
 
 
 def test_the_list_of_attempts_is_not_advised_where_it_is_shown(run, spec, monkeypatch):
-    monkeypatch.setattr("dsmc.reports.commands.check._NOTICEABLE", 0)
+    monkeypatch.setattr("dsmc.reports.search_notes._NOTICEABLE", 0)
     path = spec(DIGITS + DEEP)
     assert " attempts" not in run(path, *FLAGS).output
     assert "--explain-reductions lists them" in run(path, *FLAGS, "--detail", "full").output

@@ -18,8 +18,9 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import check, compile_job, load
 from dsmc.engine.simulate import SCHEDULERS, Choice, Plan, simulate
 from dsmc.engine.splitmix import SplitMix
-from dsmc.reports.commands.check import simulation_text
+from dsmc.reports.commands.simulate import build_simulation_document
 from dsmc.reports.json import simulation_data
+from dsmc.reports.text import render_text
 from tests.support.common import ROOT, words
 
 FORGETFUL = ROOT / "models/forgetful_commit.dsm"
@@ -90,7 +91,7 @@ role B { process { lock right { lock left { skip } } } }
 def test_the_same_seed_gives_the_same_answer(scheduler: str) -> None:
     def told(seed: int) -> tuple[str, str]:
         found = simulated(FORGETFUL, Plan(40, seed=seed, scheduler=scheduler), "restart")
-        text, data = simulation_text(found), simulation_data(found)
+        text, data = render_text(build_simulation_document(found)), simulation_data(found)
         del data["statistics"]["seconds"], data["statistics"]["engine"]
         return re.sub(r"in \d+\.\d\d s.*", "", text), json.dumps(data)
 
@@ -119,7 +120,8 @@ def test_states_are_those_of_the_search(spec: Callable[[str], Path]) -> None:
 
 
 def test_what_is_not_taken_is_marked(spec: Callable[[str], Path]) -> None:
-    text = unstyle(simulation_text(simulated(spec(ALL), Plan(50, 40))))
+    document = build_simulation_document(simulated(spec(ALL), Plan(50, 40)))
+    text = unstyle(render_text(document))
     (line,) = (line for line in text.splitlines() if line.startswith("never "))
     assert line.split() == ["never", "8", "0", "0", "never", "enabled"]
 

@@ -5,7 +5,7 @@ import pytest
 from dsmc import Limits, Options, load
 from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
-from dsmc.reports.commands.check import reductions_text
+from dsmc.reports.attempts import reductions_text
 from tests.support.specs.reductions import REFUSALS
 
 STATIC = Reductions(after=0, nonblocking=False)

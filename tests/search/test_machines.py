@@ -9,7 +9,7 @@ import pytest
 from dsmc import Options
 from dsmc.backends.c import RUNTIME
 from dsmc.checker.api import check
-from dsmc.reports.commands.check import _engine
+from dsmc.reports.search_notes import describe_engine
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.generator import generate, load_text
 from tests.support.generator.shapes.hidden_loops import write_hidden_loops
@@ -53,4 +53,4 @@ def test_a_report_names_both_compilers(second_worker):
     second_worker.is_miniature = True
     job = load_text(write_hidden_loops(Random(0)))
     engine = check(job, Options(engine="c", threads=2, to_the_end=True)).statistics.engine
-    assert "(C by tcc and cc, 2 threads," in _engine(engine, 1000, "states")
+    assert "(C by tcc and cc, 2 threads," in describe_engine(engine, 1000, "states")

@@ -11,7 +11,7 @@ from dsmc.checker.api import check
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.run.engines import choose_engine
 from dsmc.frontend.variants import derive
-from dsmc.reports.commands.check import reductions_text
+from dsmc.reports.attempts import reductions_text
 from dsmc.traces.formats import FORMATS
 from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import words

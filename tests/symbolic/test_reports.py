@@ -8,7 +8,8 @@ from dsmc.checker.api import check
 from dsmc.checker.plan import race
 from dsmc.checker.review import covering
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
-from dsmc.reports.commands.check import coverage_text, report_text
+from dsmc.reports.commands.check import report_text
+from dsmc.reports.coverage import coverage_text
 from dsmc.reports.json import as_data
 from tests.support.common import ROOT, words
 

@@ -73,7 +73,7 @@ def prove(
     from dsmc.checker.review.unseen_rows import list_unseen_rows
     from dsmc.engine.outcome import Limits
     from dsmc.reports.basis import find_basis
-    from dsmc.reports.commands.check import build_proof_document
+    from dsmc.reports.commands.prove import build_proof_document
     from dsmc.reports.json import proof_data
 
     if math.isnan(budget):

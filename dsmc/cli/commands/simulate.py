@@ -110,7 +110,7 @@ def simulate(
     from dsmc.checker.options import Options
     from dsmc.engine.outcome import Limits
     from dsmc.engine.simulate import Plan
-    from dsmc.reports.commands.check import build_simulation_document
+    from dsmc.reports.commands.simulate import build_simulation_document
     from dsmc.reports.json import simulation_data
 
     plan = Plan(runs, depth, seed, scheduler, max_time)

@@ -18,9 +18,9 @@ from dsmc.checker.results import Result, Surprise
 from dsmc.cli.suite.runs import summarise_run
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.reports.cases import Finding
-from dsmc.reports.commands.check import find_evidence, is_told_by_run
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import brief
+from dsmc.reports.expectations import find_evidence, is_told_by_run
 from dsmc.reports.guarantees import map_parts, rename_parts
 from dsmc.reports.violations import (
     Violation,

@@ -1,0 +1,106 @@
+"""The part of a document that `check`, `simulate` and `prove` share: the verdicts and their scope."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+from pathlib import PurePath
+from typing import TYPE_CHECKING
+
+from dsmc.base.frozen import replace
+from dsmc.checker.api import Report
+from dsmc.ir import types as t
+from dsmc.ir.system import NoError, System
+from dsmc.reports.acid import describe_acid
+from dsmc.reports.basis import Basis
+from dsmc.reports.document import Alert, Cell, Document, Table, is_internal, title
+from dsmc.reports.expectations import (
+    describe_unmet,
+    explain_accepted_violations,
+    list_failures,
+    summarise_expectations,
+)
+from dsmc.reports.guarantees import map_parts
+from dsmc.reports.kinds import describe_further_kinds
+from dsmc.reports.verdict_rows import VerdictRows
+from dsmc.reports.violations import describe_violation
+from dsmc.traces.formats import Detail
+
+if TYPE_CHECKING:
+    from dsmc.analyses.prove import Proof
+    from dsmc.analyses.simulation import Simulation
+    from dsmc.traces.model import Trace
+
+
+_NO_PROPERTIES = "the spec has no properties; add one, such as `invariant NAME { … }`"
+
+
+def build_verdict_document(
+    report: Report | Simulation | Proof,
+    covered: Sequence[str | Alert],
+    detail: Detail,
+    basis: Basis | None = None,
+    selected: Sequence[str] = (),
+) -> Document:
+    """Return the verdicts, the unmet expectations, and what the verdicts are based on."""
+    job = report.job
+    rows = VerdictRows(report, detail, selected)
+    verdicts = Table(("property", "verdict"), rows.list_for_terminal(), is_list=True)
+
+    notes: list[str | Alert] = [
+        Alert(f"{instance}: {advice}", "yellow") for instance, advice in rows.capacities.items()
+    ]
+    properties = report.system.properties
+    if not verdicts.rows and all(isinstance(p, NoError) or is_internal(p) for p in properties):
+        notes.append(Alert(_NO_PROPERTIES, "yellow"))
+    notes += describe_unmet(report, detail)
+    notes += explain_accepted_violations(report)
+    notes += filter(None, map(describe_further_kinds, report.results))
+    notes += describe_acid(report.system, report.results, detail)
+    notes += covered
+    stated = Document("", verdicts, notes).list_stated_caveats()
+    if basis:
+        notes += basis.list_notes(stated)
+    notes += filter(None, [describe_sizes(report.system)])
+    if basis:
+        notes += basis.list_settings()
+
+    def export(trace: Trace) -> str:
+        from dsmc.traces.scenarios.export import export_scenario
+
+        foreign = [result for unmet in report.surprises for result in unmet.counterexamples]
+        foreign += [result for result in report.results if result.reading]
+        if any(result.shown is trace for result in foreign):
+            return ""  # the model lacks the faults of this run, or does not state its guarantee
+        return export_scenario(job, trace, PurePath(report.system.file).name)
+
+    is_judged = job.expectations or any(unmet.describe_acceptance() for unmet in report.surprises)
+    summary = summarise_expectations(report.surprises) if is_judged else Cell("")
+    return Document(
+        title(report),
+        verdicts,
+        notes,
+        summary=summary,
+        page_table=replace(verdicts, rows=rows.list_for_page()),
+        export=export,
+        failures=list_failures(report),
+        describe=partial(describe_violation, job, report.system),
+        parts=map_parts(report.system),
+    )
+
+
+def describe_sizes(system: System) -> str:
+    """For which sizes the verdicts are: they say nothing of others."""
+    sizes = [f"{role.size} {role.name}" for role in system.roles]
+    symbols = {
+        part.name: part.size for v in system.variables for part in _inside(v.type)
+        if isinstance(part, t.Symbols)
+    }  # fmt: skip
+    sizes += [f"{size} {name}" for name, size in symbols.items()]
+    return f"for {', '.join(sizes)}" if sizes else ""
+
+
+def _inside(of: t.Type) -> Iterator[t.Type]:
+    yield of
+    for part in t.parts(of):
+        yield from _inside(part)
