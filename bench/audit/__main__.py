@@ -15,7 +15,7 @@ import click
 
 from bench.ladder.cases import Case, list_verdict_cases
 from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
+from bench.peers.page import locate_page, put, render_section, table
 
 _COLUMNS = ("Model", "Audit (s)", "Share of the check")
 _NOTES = """Each check is a whole process with default options, one thread and no cache. Times are
@@ -45,7 +45,7 @@ def measure(case: Case, folder: Path) -> list[str]:
 @click.option(
     "--only", default="^protocol", metavar="REGEX", help="The rows of the ladder to measure."
 )
-@click.option("--output", type=Path, default=Path(__file__).parent / "RESULTS.md")
+@click.option("--output", type=Path, default=locate_page("bench.audit"))
 def main(only: str, output: Path) -> None:
     """Measure the audit on models of the ladder."""
     cases = [*list_verdict_cases(quick=True), *list_verdict_cases(quick=False)]

@@ -17,7 +17,7 @@ from unittest import mock
 import click
 
 from bench.peers.machine import Others, heading
-from bench.peers.page import put, render_section, table
+from bench.peers.page import locate_page, put, render_section, table
 from dsmc.analyses.testgen.choose import Walker
 from dsmc.analyses.testgen.external import api
 from dsmc.analyses.testgen.external.protocol import Timeouts
@@ -120,7 +120,7 @@ def find_bugs(program: str, bugs: list[str], seed: int) -> Findings:
 
 @click.command()
 @click.option("--only", default="", metavar="REGEX", help="The programs to test.")
-@click.option("--output", type=Path, default=FOLDER / "RESULTS.md")
+@click.option("--output", type=Path, default=locate_page("bench.drive_bugs"))
 def main(only: str, output: Path) -> None:
     """Update the results page, and fail if a seed finds too few bugs."""
     if not shutil.which("node"):

@@ -22,7 +22,7 @@ _VERDICT_NOTES = """\
   * *production*: a whole protocol, with its recovery."""
 
 _FURTHER_NOTES = """\
-* The method and the columns are those of the [main table](../RESULTS.md#role-level-protocols).
+* The method and the columns are those of the [main table](../bench/RESULTS.md#role-level-protocols).
 * The first word of a row is its group:
   * *design*, *study*: a real system's design with a known bug, and its fix. The designs are in
     `bench/ladder/designs/`; the studies are separate specs of the same systems in `specs/`.
@@ -72,7 +72,7 @@ def render_further_verdicts(heading: Sequence[str], results: Sequence[Result]) -
     """Render the other checks with default options, and their time in attempts at a proof."""
     tried, total = [r for r in results if r.proving], sum(r.seconds for r in results)
     proofs = (
-        f"The rows take {total:,.0f} s in all. Attempts at a [proof](../invariants/RESULTS.md) take"
+        f"The rows take {total:,.0f} s in all. Attempts at a proof take"
         f" {sum(r.proving for r in tried):.0f} s of that, in {len(tried)} of the {len(results)} rows."
     )
     body = [*_tabulate(results), "", proofs]

@@ -17,6 +17,7 @@ import pytest
 from bench.peers.asked import page_parser
 from bench.peers.machine import heading
 from bench.peers.page import put, render_section, table
+from bench.peers.workloads import ROOT
 from bench.planted.conditions import collect_uncaught
 from bench.planted.edits import Fault
 from bench.planted.faults import FAULTS
@@ -115,6 +116,7 @@ def render_results(names: Sequence[str], caught: Sequence[str], method: Sequence
 def main() -> None:
     """Plant the faults whose name or test matches the selection, and fail if one is missed."""
     parser = page_parser("bench.planted.named", "Run the named test of each planted fault.")
+    parser.set_defaults(output=ROOT / "out" / "faults.md")
     args = parser.parse_args()
     names = [
         name for name in FAULTS if args.only.search(name) or args.only.search(FAULTS[name].test)

@@ -13,7 +13,7 @@ from pathlib import Path
 import click
 
 from bench.peers.machine import Others, heading
-from bench.peers.page import put, render_section, table
+from bench.peers.page import locate_page, put, render_section, table
 
 SPECS = Path(__file__).parents[2] / "specs"
 #: The actions of specs/voting.dsm as a relation on the variables of specs/paxos.dsm.
@@ -65,7 +65,7 @@ def measure(spec: Path) -> tuple[float, int]:
 
 
 @click.command()
-@click.option("--output", type=Path, default=Path(__file__).parent / "RESULTS.md")
+@click.option("--output", type=Path, default=locate_page("bench.refinement"))
 def main(output: Path) -> None:
     """Update the results page. Raises `CalledProcessError` unless every property holds."""
     refines = (SPECS / "paxos_refinement.dsm").read_text()

@@ -29,7 +29,7 @@ _COLUMNS = (
 )
 _NOTES = f"""\
 * Each model is checked twice with default options, the second time without one
-  [mechanism](../../docs/design/search.md#side-work). The models were chosen because they need it, so
+  [mechanism](../docs/design/search.md#side-work). The models were chosen because they need it, so
   the table does not show the average gain.
 * The benchmark fails unless each mechanism decides more, or improves the time, the memory or the states
   within a time limit by a factor of {LEAST_GAIN}.

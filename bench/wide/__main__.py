@@ -14,7 +14,7 @@ from bench.ladder.measure import Outcome, describe_verdicts, read_outcome
 from bench.peers.asked import page_parser
 from bench.peers.dsmc_check import CHECK, prepare, reported
 from bench.peers.machine import Others, heading
-from bench.peers.page import put, render_section, table
+from bench.peers.page import locate_page, put, render_section, table
 from bench.peers.workloads import ROOT
 from bench.wide import engines, handles
 
@@ -85,10 +85,14 @@ def render(rows: Sequence[Row], method: Sequence[str]) -> str:
 
 
 def main() -> None:
-    """Measure the selected models and update the results page."""
+    """Measure the selected models and write their tables."""
     parser = page_parser("bench.wide", "Time the models with real amounts and timestamps.")
     parser.add_argument("--limit", type=float, default=60, help="time limit per model, in seconds")
+    parser.set_defaults(output=None)
     args = parser.parse_args()
+    # The manual quotes only the comparison with toy values, so only that table is committed.
+    toy_page = args.output or locate_page("bench.wide")
+    other_page = args.output or ROOT / "out" / "wide.md"
     cases = [(design, model) for design in sorted(FILES) for model in MODELS]
     selected = [case for case in cases if args.only.search(" ".join(case))]
     raced = [case for case in engines.CASES if args.only.search(f"engines {case.name}")]
@@ -113,13 +117,13 @@ def main() -> None:
         print(*ablations[-1], sep="  ", flush=True)
     method = [*heading(None), f"limit per model: {args.limit:g} s", str(others)]
     if rows:
-        put(args.output, render(rows, method))
+        put(other_page, render(rows, method))
     if comparisons:
-        put(args.output, engines.render(comparisons, method))
+        put(other_page, engines.render(comparisons, method))
     if toys:
-        put(args.output, handles.render_toys(toys, method))
+        put(toy_page, handles.render_toys(toys, method))
     if ablations:
-        put(args.output, handles.render_mechanisms(ablations, method))
+        put(other_page, handles.render_mechanisms(ablations, method))
     failed = [row for row in rows if row.outcome in (Outcome.WRONG, Outcome.FAILED)]
     sys.exit("\n".join(f"{row.design} {row.model}: {row.outcome}" for row in failed) or 0)
 
