@@ -3,7 +3,7 @@
 What is compared is what must be the same: verdicts in all ways; the lengths of counterexamples where the
 search goes level by level; states and transitions where the system is searched as it is.
 
-All those ways share the shortcuts of lowering (see `ir.shortcuts`). So each shortcut that changes the model
+All those ways share the shortcuts of lowering (see `ir.shortcuts`). So each shortcut that has a switch
 is also switched off. That gives another system, of which only the verdicts must be the same.
 
 A reduction that leaves the system as it is gets no search, since that would repeat an earlier one.

@@ -209,7 +209,7 @@ and `--detail brief` to leave out the text beside the lanes.
 
 _TABLE_HEADER = """## All counterexamples
 
-Start with the first ten, which come from the [guide](../docs/guide.md). The text traces of all other
+The first rows come from the [guide](../docs/guide.md). The text traces of all other
 violations are test data in [tests/golden/](../tests/golden).
 
 The traces and this page are generated, and the tests compare them with the checker's current output.

@@ -29,10 +29,11 @@ def selfcheck(
     max_memory: int | None,
     as_json: bool,
 ) -> None:
-    """Compare the results of all engines, reductions and shortcuts.
+    """Compare the results of all engines and reductions.
 
-    Exits with 0 if they agree, 1 if they differ (a bug in dsmc), and 3 if a limit left the
-    comparison incomplete.
+    It also switches off some of the shortcuts that precede every search, and names those that it
+    cannot test. Exits with 0 if the results agree, 1 if they differ (a bug in dsmc), and 3 if a
+    limit left the comparison incomplete.
     """
     from dsmc.analyses.selfcheck import selfcheck as compare
     from dsmc.analyses.withholding import withhold_comparison
