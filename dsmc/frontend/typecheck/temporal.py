@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from functools import reduce
 
+from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import binding, expressions, traffic
@@ -26,6 +27,7 @@ from dsmc.ir.temporal import Formula
 #: `forall` and `exists` write a formula out at most so many times.
 MOST = 256
 _WORDS = ("and", "or", "implies", "iff", "until")
+_COMPARING = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.SUBSET)
 
 
 def formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
@@ -172,13 +174,32 @@ def _where(forall: bool, where: Formula, body: Formula) -> Formula:
 
 
 def _with_locals(scope: Scope, written: ast.ValueWithLocals, env: Env) -> Formula:
-    lets: list[tuple[str, x.Expr]] = []
+    lets: list[tuple[ast.Ident, str, x.Expr]] = []
     for local in written.locals:
         value = expressions.infer(scope, local.value, env)
         name = scope.fresh(local.name.text)
         env = env.bind(local.name.text, x.Local(name, value.type))
-        lets.append((name, value))
+        lets.append((local.name, name, value))
     result = formula(scope, written.value, env)
-    for name, value in reversed(lets):
+    for ident, name, value in reversed(lets):
+        _doubt_snapshot(scope, ident, x.Local(name, value.type), value, result)
         result = f.map_conditions(_given(name, value), result)
     return result
+
+
+def _doubt_snapshot(
+    scope: Scope, ident: ast.Ident, local: x.Local, value: x.Expr, body: Formula
+) -> None:
+    """Report a `let` that seems meant to remember a value, as in `let s = x: always x >= s`.
+
+    It only abbreviates its expression, so such a formula compares `x` with itself and always holds.
+    """
+    if isinstance(value, x.Lit):
+        return
+    parts = (part for condition in f.conditions(body) for part in x.walk(condition))
+    comparisons = (part for part in parts if isinstance(part, x.Apply) and part.op in _COMPARING)
+    if any({local, value} <= set(x.walk(comparison)) for comparison in comparisons):
+        reason = f"`{ident.text}` is read anew in each state, like the expression that it names"
+        help = f"to remember a value, write `forall {ident.text} in T where {ident.text} == …:`"
+        doubt = Diagnostic("D840", "`let` has no effect", ident.span, reason, help)
+        scope.ambiguities.append(doubt)
