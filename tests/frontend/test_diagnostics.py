@@ -273,6 +273,8 @@ PLACES = [
      "D307 2:38 (1, a) <= (2, b)", "compare node indices instead: `p.index`"),
     ("option as a node", "message M\nrole A { var p: option<A> = none\n action a { send M to p } }",
      "D301 3:23 p", "unwrap the option with `?`, or use `match`"),
+    ("a member of another type", "var s: set<0..3> = {}\ninvariant a { true in s }", "D307 2:15 true in s",
+     "the right operand must be a set, a sequence or a bag of values of the left one's type"),
     ("+ of sets", "var s: set<0..3> = {}\naction a { s := s + {1} }", "D307 2:17 s + {1}",
      "use `union` to combine sets"),
     ("arguments", "fun f(a: 0..3): 0..3 = a\nvar x: 0..3 = f(1, 2)", "D311 2:15 f(1, 2)",

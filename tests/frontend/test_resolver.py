@@ -279,6 +279,15 @@ def test_an_import_has_no_name(spec):
     (error,) = raised.value.diagnostics
     assert "plain `import" in error.help
     assert "`component`" in error.help
+    assert "a type parameter for each role" in error.help
+
+
+def test_an_import_sets_no_constants(spec):
+    spec("const N = 1", "other.dsm")
+    with pytest.raises(Mistakes) as raised:
+        load(spec('import "other.dsm" { const N = 2 }'))
+    (error,) = raised.value.diagnostics
+    assert "`model m { const N = 2 }`" in error.help
 
 
 @pytest.mark.parametrize("file", ["clocks.dsm", *STANDARD_FILES])

@@ -91,6 +91,7 @@ def test_a_compensated_saga_must_end(checked, giving_up, word):
         ("", "s.begin; s.step(1); s.end", "D640", "history s: saga<1..3>"),
         ("<1..2>", "s.step(1); s.end", "D641", "s.begin"),
         ("<1..2>", "s[self].step(1)", "D641", "s[self].begin"),
+        ("<1..2>", "s[self].step(1)", "D641", "s[self].end"),
     ],
 )
 def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, events, code, line):

@@ -49,8 +49,14 @@ _HABITS = (
     (r"^\s*servers *([{(\[=]).*", "list the roles without brackets or `=`: `servers A, B`"),
     (
         r'\bimport *"[^"]*" *(as)\b',
-        'write a plain `import "file.dsm"`; for two copies of its code, make that a `component`'
-        " and `use` it twice",
+        'write a plain `import "file.dsm"`, use its names without a prefix, and set its constants in'
+        " a model. For two copies, make it a `component` with a type parameter for each role, as in"
+        " `component C<A> { role A { … } }`, and `use` it twice: `use east: C<EastNode>`."
+        " Declare the roles and properties outside it, and make its other variables and actions `shared`",
+    ),
+    (
+        r'\bimport *"[^"]*" *(\{).*',
+        "an import sets no constants; set them in a model, as in `model m { const N = 2 }`",
     ),
     # TLA+ and PlusCal
     (r"^\s*(-{4,}\s*MODULE\b.*)", "write `spec NAME`"),

@@ -148,6 +148,7 @@ _MEANT: dict[tuple[str, type[Type]], str] = {
 }
 _COMPARED = {
     **dict.fromkeys(("==", "!="), "compare values of the same type"),
+    "in": "the right operand must be a set, a sequence or a bag of values of the left one's type",
     **dict.fromkeys((*_ORDERING, "min", "max"), "only numbers and tuples of numbers are ordered"),
 }
 

@@ -27,5 +27,6 @@ def _ask_for_begin(scope: Scope, saga: History) -> None:
         f"the saga `{saga.name}` never records its `begin`",
         label="a saga that is lost before its first step would go unnoticed",
         help=f"write `{recorder}.begin` where the orchestrator accepts the saga,"
-        " in the `atomic` or the transaction that first saves it",
+        " in the `atomic` or the transaction that first saves it,"
+        f" and make sure that a saga which fails records `{recorder}.end` too",
     )
