@@ -22,6 +22,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.results import Result, Surprise
 from dsmc.frontend.project import Job
+from dsmc.ir.descriptions import Sense
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.guarantees import map_parts, name_guarantee
@@ -63,8 +64,23 @@ def describe_violation(job: Job, system: System, result: Result) -> Violation:
     subject = name_guarantee(job, system, result.name)
     if subject != trace.name:
         trace = _rename(trace, system, map_parts(system).get(result.name, result.name), subject)
-    advice = (f"help: {result.hint}",) if result.hint else ()
+    hints = [result.hint, *_explain_resends(trace)]
+    advice = tuple(f"help: {hint}" for hint in hints if hint)
     return Violation(result, trace, cause, advice)
+
+
+def _explain_resends(trace: Trace) -> list[str]:
+    """Name the constant that lets a client of a store resend. It is on by default, so few specs show it."""
+    stores = {
+        operation.instance
+        for step in trace.steps
+        for operation in step.operations
+        if operation.description.sense is Sense.RESEND
+    }
+    return [
+        f"only if your client never resends a write, set `const RESENDS = false` for `{store}`"
+        for store in sorted(stores)
+    ]
 
 
 def list_unmet_violations(job: Job, system: System, unmet: Surprise) -> list[Violation]:

@@ -184,6 +184,21 @@ def test_update_skips_wrong_verdicts_and_incomplete_searches(run, file, lines, c
     assert file.read_text() == text
 
 
+@pytest.mark.parametrize(
+    ("lines", "is_advised"),
+    [
+        ("expect below_2 violated; expect states 7", True),
+        ("expect below_2 violated in 7 steps", True),
+        ("expect below_2 holds; expect states 7", False),
+    ],
+)
+def test_update_is_advised_only_if_it_would_mend_the_model(run, file, lines, is_advised):
+    file.write_text(f"{SPEC}model m {{ {lines} }}\n")
+    result = run()
+    assert result.exit_code == 1
+    assert ("run `dsmc test --update`" in result.stdout) == is_advised
+
+
 def test_update_keeps_an_edit_made_during_the_run(run, file, monkeypatch):
     def edit_and_check(*args, check=api.check_design, **options):
         file.write_text("edited")

@@ -48,6 +48,14 @@ def test_a_write_is_refused_by_its_own_first_attempt(explained, call, resends, v
     assert ("no client resends" in assumed) == (resends == "false")
 
 
+@pytest.mark.parametrize(("claim", "is_advised"), [("kv.revision < 3", True), ("false", False)])
+def test_a_run_with_a_resend_names_the_constant(run_dsmc, spec, claim, is_advised):
+    rest = f"role A {{ process {{ kv.put(1, 1) }} }}\ninvariant claim {{ {claim} }}"
+    result = run_dsmc("check", str(spec(write_spec(rest, "const VERSIONS = 2"))))
+    assert result.exit_code == 1
+    assert ("set `const RESENDS = false` for `kv`" in result.stdout) == is_advised
+
+
 #: The constants and the rest of specs in which every property holds or is reachable.
 CLAIMS = {
     "a write undoes a later one": (

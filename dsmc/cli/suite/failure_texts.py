@@ -16,6 +16,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
 from dsmc.cli.suite.runs import summarise_run
+from dsmc.cli.suite.update import find_updates
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.reports.cases import Finding
 from dsmc.reports.consequences import list_consequences
@@ -52,8 +53,10 @@ class FailureTexts:
     ) -> Finding:
         """Return the finding of an unmet expectation with its text, which shows the `violations`."""
         comparison, _, reason = rename_parts(unmet.describe(), self._parts).partition(", because ")
-        causes = (f"cause: {reason}",) if reason else ()
-        finding = replace(finding, summary=comparison, advice=causes)
+        remarks = [f"cause: {reason}"] if reason else []
+        if find_updates(self._report):
+            remarks.append("help: only counts differ; to accept them, run `dsmc test --update`")
+        finding = replace(finding, summary=comparison, advice=tuple(remarks))
         if unmet.counterexamples:
             violations = [other for other in violations if not self._is_printed(other)]
         if not violations:
@@ -68,7 +71,7 @@ class FailureTexts:
             finding = replace(finding, summary=first.name)
         else:
             heading += f" ({comparison})"
-        advice = [*causes, *first.advice]
+        advice = [*remarks, *first.advice]
         if unmet.accepted_by:
             advice.append(f"help: {unmet.describe_acceptance()}")
         first = replace(first, advice=tuple(advice))
