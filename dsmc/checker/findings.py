@@ -10,7 +10,7 @@ from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.outcome import Pump, Run, Statistics
 from dsmc.engine.stop import Cause
 from dsmc.search.result import SearchResult
-from dsmc.traces.model import Need
+from dsmc.traces.record.data import Need
 from dsmc.traces.scenarios.enact import Enacted
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import islice
-from typing import TypeAlias, assert_never
+from typing import assert_never
 
 from dsmc.base.budget import ELEMENT, OPERATION, spend
 from dsmc.base.limits import polled
@@ -38,7 +38,6 @@ from dsmc.ir.types import Type, Value, rank
 
 #: How deep functions may call each other.
 MAX_DEPTH = 1000
-FunctionLike: TypeAlias = Function
 
 
 class World:
@@ -48,7 +47,7 @@ class World:
 
     def __init__(
         self,
-        functions: Mapping[str, FunctionLike] | None = None,
+        functions: Mapping[str, Function] | None = None,
         state: Mapping[str, Value] | None = None,
         old: Mapping[str, Value] | None = None,
         observe: Callable[[str, int, list[Value]], int] | None = None,

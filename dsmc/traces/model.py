@@ -7,56 +7,8 @@ from typing import Any
 from dsmc.base.interpreter import raised_limits
 from dsmc.ir.names import legible
 from dsmc.traces.formats import FORMATS, Detail
-from dsmc.traces.record.data import (
-    CITED,
-    CULPRIT,
-    STATE,
-    WITNESS,
-    AbstractStep,
-    Anomaly,
-    Bar,
-    Change,
-    Culprit,
-    Cut,
-    Dependency,
-    Diagnosis,
-    Execution,
-    Lane,
-    Message,
-    Need,
-    Operation,
-    Step,
-    Tag,
-    Thread,
-    TraceData,
-    Witness,
-)
+from dsmc.traces.record.data import TraceData
 from dsmc.traces.render import render_as
-
-__all__ = [
-    "CITED",
-    "CULPRIT",
-    "STATE",
-    "WITNESS",
-    "AbstractStep",
-    "Anomaly",
-    "Bar",
-    "Change",
-    "Culprit",
-    "Cut",
-    "Dependency",
-    "Diagnosis",
-    "Execution",
-    "Lane",
-    "Message",
-    "Need",
-    "Operation",
-    "Step",
-    "Tag",
-    "Thread",
-    "Trace",
-    "Witness",
-]
 
 
 class Trace(TraceData):

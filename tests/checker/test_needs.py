@@ -19,7 +19,8 @@ from dsmc.cli import main
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Overrides
 from dsmc.reports.document import outcome
-from dsmc.traces.model import Need, Trace
+from dsmc.traces.model import Trace
+from dsmc.traces.record.data import Need
 from dsmc.traces.render import RENDERERS
 from tests.support.common import ROOT
 

@@ -447,14 +447,6 @@ def test_python_does_not_judge_some_models_of_a_file():
     assert "not judged" in str(report)
 
 
-def test_a_case_keeps_its_released_fields():
-    from dsmc.cli.suite.cases import Settings, run_case
-
-    settings = Settings(dsmc.Options(), use_cache=False)
-    assert "exactly_once" in run_case(settings, dsmc.load("free_refund.dsm")[0]).excused[0]
-    assert "replicated holds" in run_case(settings, dsmc.load("vacuous.dsm")[0]).vacuous[0]
-
-
 def test_a_selection_judges_the_specs_whose_models_all_run(run):
     assert run("test dead_handler.dsm two_models.dsm -k dead_handler --strict").exit_code == 1
 

@@ -10,8 +10,8 @@ import pytest
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_variant, load
-from dsmc.checker.plan.variants import PlannedVariant, with_copies
-from dsmc.checker.plan.variants.approximations import Approximation, Approximations
+from dsmc.checker.plan.variants import PlannedVariant
+from dsmc.checker.plan.variants.approximations import Approximation, Approximations, with_copies
 from dsmc.engine.liveness.properties import list_temporal
 from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.frontend.lower import lower

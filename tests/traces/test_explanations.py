@@ -10,8 +10,8 @@ from dsmc.engine.outcome import Run
 from dsmc.ir import types as t
 from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import minimal
-from dsmc.traces.model import Message, Witness
 from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.record.data import Message, Witness
 from dsmc.traces.record.phrases import Phrase
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.replay import replay

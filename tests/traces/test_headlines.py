@@ -5,7 +5,7 @@ import pytest
 from dsmc.checker.api import check, load
 from dsmc.checker.options import Options
 from dsmc.ir import types as t
-from dsmc.traces.model import CULPRIT
+from dsmc.traces.record.data import CULPRIT
 from dsmc.traces.record.phrases import Phrase
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.wording import words

@@ -1,6 +1,6 @@
 """The fields of a step are declared in groups."""
 
-from dsmc.traces.model import Step
+from dsmc.traces.record.data import Step
 
 
 def test_each_field_belongs_to_one_group():

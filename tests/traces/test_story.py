@@ -8,7 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.ir import types as t
 from dsmc.traces.minimal import budget
-from dsmc.traces.model import Change
+from dsmc.traces.record.data import Change
 from dsmc.traces.record.phrases import Phrase, StepRef
 from dsmc.traces.record.terms import Shown
 from dsmc.traces.render.text import render_for_terminal

@@ -1,7 +1,7 @@
 """A trace names threads as its picture does, and has no note or legend entry that misleads."""
 
 from dsmc.base.frozen import replace
-from dsmc.traces.model import Culprit
+from dsmc.traces.record.data import Culprit
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.styles import ORANGE
 from tests.support.explanations import list_traces

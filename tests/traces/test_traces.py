@@ -12,8 +12,9 @@ from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 from dsmc.ir import stmt as s
 from dsmc.ir.system import Scenario, System
-from dsmc.traces.model import Lane, Message, Step, Trace
+from dsmc.traces.model import Trace
 from dsmc.traces.record.cuts import cut
+from dsmc.traces.record.data import Lane, Message, Step
 from dsmc.traces.render import svg
 from dsmc.traces.render.text import render
 from dsmc.traces.replay import retell

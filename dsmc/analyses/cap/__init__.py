@@ -12,14 +12,13 @@ from dsmc.analyses.cap.remainder import find_remainder
 from dsmc.analyses.cap.table import Table
 from dsmc.analyses.cap.waiting import classify_waiting_clients
 from dsmc.checker.api import Options, check_with_readings, program_of
-from dsmc.checker.comparison.cap.classes import Class, Row
 from dsmc.checker.comparison.cap.search import ClassSearch
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.frontend.project import Job
 from dsmc.frontend.unpartitioned import list_shared_state
 
-__all__ = ["Class", "Row", "Table", "cap"]
+__all__ = ["Table", "cap"]
 
 
 def cap(job: Job, options: Options, watch: Watcher | None = None) -> Table:

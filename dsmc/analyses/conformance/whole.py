@@ -58,7 +58,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.history import UNDECIDED, Promise
 from dsmc.ir.protocol import Program
-from dsmc.traces.model import CULPRIT, Tag, Trace
+from dsmc.traces.model import Trace
+from dsmc.traces.record.data import CULPRIT, Tag
 from dsmc.traces.replay import lanes
 from dsmc.traces.runs.alike import is_real_run
 from dsmc.traces.story.tail import take_tail

@@ -18,8 +18,8 @@ from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.engine.machine import State
 from dsmc.ir.names import is_own
 from dsmc.ir.show import show
-from dsmc.traces.model import Execution
 from dsmc.traces.record.changes import changes
+from dsmc.traces.record.data import Execution
 
 _INPUTS = ("receive", "lose", "duplicate", "reorder", "partition")
 

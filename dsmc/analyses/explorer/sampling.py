@@ -16,8 +16,8 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.ir import types as t
 from dsmc.ir.system import System
 from dsmc.ir.width import list_wide_choices
-from dsmc.traces.model import Execution
 from dsmc.traces.record.choices import offer_arguments
+from dsmc.traces.record.data import Execution
 
 _PAIR = re.compile(r"([0-9]{1,4})\.(-?[0-9]{1,1000})")
 

@@ -13,7 +13,7 @@ from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Stat
 from dsmc.engine.stop import Cause, Stop
 from dsmc.search.loop import restore_certificate
 from dsmc.search.result import Exhausted
-from dsmc.traces.model import Need
+from dsmc.traces.record.data import Need
 from dsmc.traces.scenarios.enact import Enacted
 
 #: All steps from a state, in their order.

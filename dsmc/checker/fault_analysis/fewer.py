@@ -11,7 +11,8 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.variants import set_budget
 from dsmc.ir.faults import BYZANTINE, DRIFT, OMISSIONS, OMIT_SEND, TOGETHER
 from dsmc.ir.protocol import Fault
-from dsmc.traces.model import Step, Trace
+from dsmc.traces.model import Trace
+from dsmc.traces.record.data import Step
 
 #: Lines of a `faults` block: checked, and as written.
 Faults: TypeAlias = tuple[Fault, ...]

@@ -28,9 +28,9 @@ from dsmc.frontend.variants import JobVariant, derive, make_reliable
 from dsmc.ir import stmt as s
 from dsmc.ir.faults import DRIFT
 from dsmc.ir.protocol import Program
-from dsmc.traces.model import Need, Trace
+from dsmc.traces.model import Trace
 from dsmc.traces.record.components import list_component_faults
-from dsmc.traces.record.data import NO_FAULT
+from dsmc.traces.record.data import NO_FAULT, Need
 
 #: The result of each selected property, under the name that it has with all faults.
 Answer: TypeAlias = Mapping[str, Result | KindResult]

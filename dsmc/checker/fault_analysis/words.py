@@ -21,9 +21,9 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.names import is_within
 from dsmc.ir.show import show
-from dsmc.traces.model import Message, Need, Step, Trace
+from dsmc.traces.model import Trace
 from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
-from dsmc.traces.record.data import NO_FAULT
+from dsmc.traces.record.data import NO_FAULT, Message, Need, Step
 from dsmc.traces.wording.titles import throws
 
 #: What a node is after a fault that does not stop it.

@@ -7,9 +7,9 @@ import click
 from dsmc.cli.options import or_mistakes
 
 
-@click.command("lsp")
+@click.command()
 @click.option("--stdio", is_flag=True, expose_value=False, help="Ignored; some editors pass it.")
-def serve_lsp() -> None:
+def lsp() -> None:
     """Run the language server for editors.
 
     It speaks the Language Server Protocol on standard input and output, and needs the `lsp` extra.

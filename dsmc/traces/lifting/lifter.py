@@ -36,10 +36,8 @@ from dsmc.traces.lifting.resting import continue_to_rest
 from dsmc.traces.lifting.stepwise import EventLift, Lift, NormalisedLift
 from dsmc.traces.record.choices import share_choices
 from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.validate import decides, validate
+from dsmc.traces.runs.validate import validate
 
-#: The name that this module had for `decides`.
-shows = decides
 #: So many permutations of a run are tried before it counts as spurious.
 _RENAMINGS = 120
 

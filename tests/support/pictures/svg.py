@@ -7,7 +7,8 @@ from xml.etree import ElementTree as ET
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.engine.outcome import Limits
-from dsmc.traces.model import Lane, Message, Step, Trace
+from dsmc.traces.model import Trace
+from dsmc.traces.record.data import Lane, Message, Step
 from tests.support import trace_specs
 from tests.support.geometry import SVG, parse_points
 

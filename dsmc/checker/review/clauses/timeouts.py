@@ -9,8 +9,9 @@ from dsmc.engine.outcome import Verdict
 from dsmc.histories.declarations.clauses import NON_TRIVIALITY
 from dsmc.ir.history import Promise
 from dsmc.ir.system import Kind
-from dsmc.traces.model import Step, Trace
+from dsmc.traces.model import Trace
 from dsmc.traces.record.causality import find_between
+from dsmc.traces.record.data import Step
 from dsmc.traces.record.events import Entry, list_entries
 
 

@@ -19,8 +19,6 @@ C returns several values by filling arrays that the caller provides, such as `(U
 from dsmc.search.native.binding.graph import (
     FairComponents,
     Graph,
-    GraphArrays,
-    GraphCounts,
     PendingSubgraph,
     QuiescenceCheck,
     Target,
@@ -45,8 +43,6 @@ __all__ = [
     "Extent",
     "FairComponents",
     "Graph",
-    "GraphArrays",
-    "GraphCounts",
     "HashSet",
     "HitKind",
     "Partition",
