@@ -173,20 +173,6 @@ class Transaction(Node):
     returned: int | None = None
 
 
-class Sent(Frozen):
-    """`process` broadcast `message`; each message is broadcast once and is known by its value."""
-
-    process: Value
-    message: Value
-
-
-class Delivered(Frozen):
-    """`process` handed `message` to its user."""
-
-    process: Value
-    message: Value
-
-
 class Operations(Frozen):
     """A history of operations on objects, in the order of their invocations."""
 
@@ -221,13 +207,3 @@ class Transactions(Frozen):
 
     def __reduce__(self) -> tuple[Any, ...]:
         return *super().__reduce__(), None if self.origin is None else {"_origin": self.origin}
-
-
-class Broadcasts(Frozen):
-    """A history of broadcasts, in the order of their events, and who was correct to the end."""
-
-    events: tuple[Sent | Delivered, ...]
-    correct: frozenset[Value]
-
-
-History = Operations | Transactions | Broadcasts

@@ -140,7 +140,6 @@ class Empty(Frozen):
 
 Name: TypeAlias = "Enum | Symbols | Role | NodeId"
 Variant: TypeAlias = "Option | Tuple | Record | Message"
-Collection: TypeAlias = "Set | Map | Seq | Bag"
 Type: TypeAlias = (
     "Bool | Int | Enum | Symbols | Role | NodeId | Option | Tuple | Record | Message | Set | Map"
     " | Seq | Bag | Unknown | Empty"

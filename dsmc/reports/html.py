@@ -105,8 +105,3 @@ def _draw_figure(name: str, source: str, notes: list[str]) -> str:
     if note not in notes:
         notes.append(note)
     return ""
-
-
-def draw_svg(source: str) -> str:
-    """Return DOT source as SVG, or an empty string if Graphviz cannot draw it."""
-    return _draw_figure("the graphs", source, notes=[])

@@ -5,7 +5,7 @@ import pytest
 from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
-from dsmc.checker.api import check, compile_job, warnings
+from dsmc.checker.api import check, compile_job
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
 from dsmc.ir.print import print_system
@@ -114,7 +114,7 @@ def test_instances_do_not_interfere(tmp_path):
     found = check_verdicts(job)
     assert set(found.values()) == {"holds"}
     assert {"relay.bounded", "outer.nested.bounded", "inner"} < found.keys()
-    assert not warnings(job)
+    assert not check(job).warnings
 
 
 @pytest.mark.parametrize("name", ["n", "index", "to", "network", "count", "majority"])

@@ -71,12 +71,12 @@ def test_a_read_finds_the_write_of_its_fraction(read):
     ],
 )
 def test_a_log_does_not_drop_the_end_of_a_number(end, value):
-    assert [one.value for one in jepsen_log.events(Source("log", f"0 {end}"))] == [value]
+    assert [one.value for one in jepsen_log.read(Source("log", f"0 {end}")).events] == [value]
 
 
 @pytest.mark.parametrize("word", ["7.0", "+7", "07", "7e0"])
 def test_a_log_reads_the_number_of_a_process(word):
-    assert jepsen_log.events(Source("log", f"{word} :ok :read 1"))[0].process == 7
+    assert jepsen_log.read(Source("log", f"{word} :ok :read 1")).events[0].process == 7
 
 
 def test_a_log_refuses_a_decimal_comma(read):
@@ -95,4 +95,4 @@ def test_composite_keys_and_ids_stay_apart(read, names):
 
 def test_quoted_processes_stay_apart():
     text = "".join(f'"{name}" :invoke :read nil\n' for name in ("1", "1.0", "1e0"))
-    assert [one.process for one in jepsen_log.events(Source("log", text))] == [1, "1.0", "1e0"]
+    assert [one.process for one in jepsen_log.read(Source("log", text)).events] == [1, "1.0", "1e0"]

@@ -9,7 +9,7 @@ from bench.planted.planting import plant
 from dsmc import Limits, Options, load
 from dsmc.checker.api import check
 from dsmc.checker.plan.query import Query, Question
-from dsmc.checker.run.engines import choose_engine
+from dsmc.checker.run.engines import list_engines
 from dsmc.frontend.variants import derive
 from dsmc.reports.attempts import reductions_text
 from dsmc.traces.formats import FORMATS
@@ -168,8 +168,8 @@ def test_scenarios_pass_long_waits(load_text):
 @pytest.mark.parametrize("asked", [{"is_counted": True}, {"shortest": frozenset({0})}])
 def test_counts_and_lengths_are_those_of_ticks(load_text, asked):
     system = derive(load_text(LEASE)).system
-    assert choose_engine(system, Query(Question(frozenset(), 0))).query.facts.has_delays
-    query = choose_engine(system, Query(Question(frozenset(), 0, **asked))).query
+    assert next(list_engines(system, Query(Question(frozenset(), 0)))).query.facts.has_delays
+    query = next(list_engines(system, Query(Question(frozenset(), 0, **asked)))).query
     assert (query.facts.has_delays, query.facts.width) == (False, 0)
 
 

@@ -18,7 +18,7 @@ from dsmc.checker.plan.requests import (
     TurnResult,
     follow,
 )
-from dsmc.checker.run.engines import choose_engine
+from dsmc.checker.run.engines import list_engines
 from dsmc.checker.run.turns import SymbolicTurns
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.stop import Cause, Stop
@@ -186,7 +186,7 @@ def test_c_is_charged_for_a_long_step_in_a_narrowed_range(spec, balance, is_long
           balance[dst] += cents
         }}"""
     (job,) = load(spec(text))
-    query, _ = choose_engine(derive(job).system, Query(Question(frozenset(), 0)))
+    query, _ = next(list_engines(derive(job).system, Query(Question(frozenset(), 0))))
     assert query.facts.first_steps == 16 * 16 * balance
 
     def search():

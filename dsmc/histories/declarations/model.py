@@ -99,8 +99,6 @@ class Reading(Frozen):
     guarantee: str = ""
     words: tuple[str, ...] = ()
     premise: Premise = Premise.NONE
-    #: What a spec must change to the same effect, if it cannot just add the guarantee.
-    edit: str = ""
     #: The word after `excuses`, if it is not the name of the stricter guarantee.
     name: str = ""
 

@@ -57,11 +57,6 @@ def has_event(text: str) -> bool:
     return any(LINE.search(_COLOUR.sub("", line)) for line in split_lines(text))
 
 
-def events(source: Source, skip: Skip = discard) -> tuple[jepsen.Event, ...]:
-    """The events of clients. Raises `Mistakes`."""
-    return read(source, skip).events
-
-
 def read(source: Source, skip: Skip = discard) -> Log:
     """Read a log, and drop its timestamps if the logger's clock was set back. Raises `Mistakes`."""
     rows = _read_rows(source, skip)

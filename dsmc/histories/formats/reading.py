@@ -72,7 +72,6 @@ class Format(Frozen):
     """A format: how it is known by its beginning, and how it is read. `others` are other names."""
 
     name: str
-    about: str
     seems: Callable[[Path, bytes], bool]
     read: Reader
     others: tuple[str, ...] = ()
@@ -178,20 +177,19 @@ def _pair_events(source: Source, orders: dict[str, Sequence[Event]], skip: Skip)
 
 
 FORMATS = (
-    Format("cobra", "a folder with one Cobra log per session",
-           lambda path, _: cobra.seems(path), lambda path, *_: cobra.transactions(path),
+    Format("cobra", lambda path, _: cobra.seems(path), lambda path, *_: cobra.transactions(path),
            read_raw=lambda path, *_: cobra.parse(path)),
-    Format("jepsen-log", "a Jepsen or Maelstrom text log", _is_log, _read_log),
-    Format("edn", "events of Jepsen, Knossos or Elle, in EDN", _is_edn,
+    Format("jepsen-log", _is_log, _read_log),
+    Format("edn", _is_edn,
            _calls(_read_edn_events), ("elle-edn",)),
-    Format("jepsen-json", "the same events, in JSON", _is_jepsen_json,
+    Format("jepsen-json", _is_jepsen_json,
            _calls(_read_json_events), ("elle-json",)),
-    Format("json-lines", "one operation or event per line, in JSON", _is_json_lines,
+    Format("json-lines", _is_json_lines,
            _read_json_lines),
-    Format("awdit", "AWDIT's test format", _is_awdit, _text(awdit.transactions)),
-    Format("polysi-text", "the text format of PolySI, Plume and IsoVista", _is_polysi,
+    Format("awdit", _is_awdit, _text(awdit.transactions)),
+    Format("polysi-text", _is_polysi,
            _text(polysi_text.transactions), read_raw=_text(polysi_text.parse)),
-    Format("dbcop", "dbcop's binary format", lambda _, head: dbcop.seems(head),
+    Format("dbcop", lambda _, head: dbcop.seems(head),
            lambda path, content, _: dbcop.transactions(path, content),
            read_raw=lambda path, content, _: dbcop.parse(path, content)),
 )  # fmt: skip

@@ -17,9 +17,6 @@ from dsmc.histories.isolation.single import Tried, some_order
 from dsmc.histories.isolation.solve import Clause
 from dsmc.histories.verdict import Holds, Undecided, Verdict
 
-Overwriting = tuple[int, int, Clause]
-"""Who read something, who wrote the next version, and the choices that make it the next."""
-
 
 def no_write_skew(facts: Facts, budget: Budget) -> Verdict:
     """Is there an order in which no two each read what the other overwrote, of different keys?"""

@@ -36,11 +36,6 @@ def survey_compilers() -> Survey:
     return survey
 
 
-def working() -> list[str]:
-    """Return the names of the compilers that work."""
-    return survey_compilers().working
-
-
 class Tier:
     """Code that is ready, and code that is on its way.
 
