@@ -8,8 +8,8 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.api import Options, Report, check_with_readings
 from dsmc.checker.readings.rows import apply_readings
 from dsmc.checker.results import Result, Vacuous
-from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
-from dsmc.engine.outcome import WORST_FIRST, Verdict
+from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result, find_worst
+from dsmc.engine.outcome import Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, Cause, cause_of, time_limit
 from dsmc.engine.time_left import TimeShares
@@ -179,7 +179,7 @@ class FamilyChecker:
 
         results = [find_named_result(self.report, n) for n in list_properties(program, promise)]
         results = [apply_readings(self._job, self.report, result) for result in results]
-        worst = min(results, key=lambda result: WORST_FIRST.index(result.verdict))
+        worst = find_worst(results)
         worst = doubt_if_time_stops(self.report, worst)
         if worst.has_timed_out:
             self._shares.record_timeout((history.name, title))

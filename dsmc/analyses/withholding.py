@@ -17,9 +17,8 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.checker.comparison.strict.suite import find_unexercised
 from dsmc.checker.doubts import describe_doubts, find_withholding
-from dsmc.checker.options import Report
 from dsmc.checker.results import Result
-from dsmc.checker.verdicts import rename_result, withhold_vacuous, withhold_verdict
+from dsmc.checker.verdicts import rename_result, withhold_proofs, withhold_vacuous, withhold_verdict
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import state_guarantee
@@ -137,12 +136,7 @@ def withhold_comparison(comparison: Comparison, warnings: Sequence[Diagnostic]) 
     if not note:
         return comparison
     trials = (
-        replace(trial, report=trial.report and _withhold_report(trial.report, note))
+        replace(trial, report=trial.report and withhold_proofs(trial.report, note))
         for trial in comparison.found
     )
     return replace(comparison, found=tuple(trials))
-
-
-def _withhold_report(report: Report, note: str) -> Report:
-    results = tuple(withhold_verdict(result, note) for result in report.results)
-    return replace(report, results=results)

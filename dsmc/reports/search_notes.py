@@ -167,7 +167,7 @@ def _rounds(report: Report) -> str:
     r = report.rounds
     if r is None:
         return ""
-    runs = f"{r.runs:,} run{'s' * (r.runs != 1)} of {r.number} rounds"
+    runs = f"{many(r.runs, 'run')} of {r.number} rounds"
     stopped = f"; stopped: {report.statistics.stopped}" if report.statistics.stopped else ""
     return (
         f"{runs}, faults up to round {r.with_faults}, in {report.statistics.seconds:.2f} s{stopped}"

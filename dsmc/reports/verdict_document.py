@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from functools import partial
 from pathlib import PurePath
 from typing import TYPE_CHECKING
@@ -93,14 +93,8 @@ def describe_sizes(system: System) -> str:
     """For which sizes the verdicts are: they say nothing of others."""
     sizes = [f"{role.size} {role.name}" for role in system.roles]
     symbols = {
-        part.name: part.size for v in system.variables for part in _inside(v.type)
+        part.name: part.size for v in system.variables for part in t.inside(v.type)
         if isinstance(part, t.Symbols)
     }  # fmt: skip
     sizes += [f"{size} {name}" for name, size in symbols.items()]
     return f"for {', '.join(sizes)}" if sizes else ""
-
-
-def _inside(of: t.Type) -> Iterator[t.Type]:
-    yield of
-    for part in t.parts(of):
-        yield from _inside(part)

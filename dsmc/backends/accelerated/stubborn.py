@@ -7,9 +7,10 @@ from typing import Any
 
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import ByAction, Facts, PythonMachine
+from dsmc.base.bit_sets import list_bits
 from dsmc.base.caching import cached_property
 from dsmc.engine.liveness.ltl import may_be
-from dsmc.reduce.partial_order.sets import StubbornSets, list_bits
+from dsmc.reduce.partial_order.sets import StubbornSets
 
 
 class StubbornMachine(LeapingMachine):

@@ -21,9 +21,10 @@ from collections.abc import Collection, Sequence
 from random import Random
 
 from dsmc.backends.accelerated.stubborn import StubbornMachine
+from dsmc.base.bit_sets import list_bits
 from dsmc.checker.audit.stepping import MismatchError, Stepper, Successors, Walk
 from dsmc.engine.machine import State
-from dsmc.reduce.partial_order.sets import StubbornSets, list_bits
+from dsmc.reduce.partial_order.sets import StubbornSets
 
 #: The most steps that lead to a tested state.
 _MOST_STEPS_BEFORE = 30

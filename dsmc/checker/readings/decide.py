@@ -19,8 +19,8 @@ from dsmc.checker.results import Result
 from dsmc.checker.review.loop import catch_failed_review
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
-from dsmc.checker.verdicts import find_named_result, has_counterexample, rename_result
-from dsmc.engine.outcome import WORST_FIRST, Verdict
+from dsmc.checker.verdicts import find_named_result, find_worst, has_counterexample, rename_result
+from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import has_quiescent_part, list_properties, write_guarantee
@@ -270,5 +270,5 @@ class _Decider:
         worst = []
         for parts in names:
             results = (find_named_result(report, name) for name in parts)
-            worst.append(min(results, key=lambda result: WORST_FIRST.index(result.verdict)))
+            worst.append(find_worst(results))
         return worst

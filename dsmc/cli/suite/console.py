@@ -69,8 +69,9 @@ class Console:
             if sys.stderr.isatty():  # its report comes at the end, or after Ctrl-C
                 click.echo(status, err=True)
         for settled in (case.settled, case.settled_class):
-            if settled and (removed := self._pictures.remove_stale(settled)):
-                click.echo(f"removed stale traces: {removed}", err=self._as_json)
+            if settled:
+                for line in self._pictures.remove_stale(settled):
+                    click.echo(line, err=self._as_json)
 
         if new := _take_new(case.diagnostics, self._seen):
             click.echo(render_all(new), err=True)

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from itertools import pairwise
 
+from dsmc.base.bit_sets import list_bits
 from dsmc.histories import words
-from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency.reads_from import Seen
 from dsmc.histories.consistency.relation import Relation

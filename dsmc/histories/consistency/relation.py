@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Hashable
 
-from dsmc.histories.bit_sets import list_bits
+from dsmc.base.bit_sets import list_bits
 from dsmc.histories.verdict import Reason
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.histories.bit_sets import list_bits
+from dsmc.base.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import graph as edges
 from dsmc.histories.isolation.certain import DATA, ITEMS, against, certain

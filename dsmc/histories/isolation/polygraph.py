@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
+from dsmc.base.bit_sets import list_bits
 from dsmc.base.frozen import Frozen
-from dsmc.histories.bit_sets import list_bits
 from dsmc.histories.budget import Budget
 from dsmc.histories.isolation import graph as edges
 from dsmc.histories.isolation.dependencies import Form

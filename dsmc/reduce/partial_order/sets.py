@@ -16,8 +16,9 @@ A set of transitions is an integer with one bit for each, and a condition is an 
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 
+from dsmc.base.bit_sets import list_bits
 from dsmc.base.frozen import Frozen, replace
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
@@ -170,11 +171,3 @@ class _Selection:
 def to_bits(numbers: Iterable[int]) -> int:
     """Return a set of distinct numbers as an integer."""
     return sum(1 << number for number in numbers)
-
-
-def list_bits(bits: int) -> Iterator[int]:
-    """Yield the members of a set, the lowest first."""
-    while bits:
-        lowest_bit = bits & -bits
-        yield lowest_bit.bit_length() - 1
-        bits ^= lowest_bit

@@ -24,7 +24,7 @@ def build_simulation_document(simulation: Simulation, detail: Detail = Detail.NO
 
     plan, found = simulation.plan, simulation.simulated
     rate = found.steps / max(found.seconds, 1e-9)
-    runs = f"{found.runs:,} run{'s' * (found.runs != 1)} of up to {plan.depth:,} steps"
+    runs = f"{many(found.runs, 'run')} of up to {plan.depth:,} steps"
     stopped = f"; stopped: {found.stopped}" if found.stopped else ""
     covered: list[str | Alert] = [
         f"{runs} ({plan.scheduler}, seed {plan.seed}): {found.steps:,} steps,"

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
+from dsmc.base.plurals import many
 from dsmc.histories.events.findings import Anomaly, EventFinding, name_ids
 from dsmc.histories.events.model import NOUNS, Events
 from dsmc.histories.findings import Finding
@@ -16,12 +17,8 @@ _NAME_WIDTH = len("uniform_total_order")
 
 def describe_size(recording: Events) -> str:
     """Return a text such as `412 events of 60 sagas at 2 nodes`."""
-    ids = _count(len(recording.by_id), NOUNS[recording.subject])
-    return f"{_count(recording.size, 'event')} of {ids} at {_count(len(recording.nodes), 'node')}"
-
-
-def _count(number: int, noun: str) -> str:
-    return f"1 {noun}" if number == 1 else f"{number:,} {noun}s"
+    ids = many(len(recording.by_id), NOUNS[recording.subject])
+    return f"{many(recording.size, 'event')} of {ids} at {many(len(recording.nodes), 'node')}"
 
 
 def format_row(finding: EventFinding, recording: Events) -> str:
@@ -30,12 +27,12 @@ def format_row(finding: EventFinding, recording: Events) -> str:
     counts = [f"{len(anomaly.ids):,} × {anomaly.name}" for anomaly in finding.anomalies]
     details = []
     if counts:
-        total = _count(len(recording.by_id), noun)
+        total = many(len(recording.by_id), noun)
         details.append(f"in {len(finding.violating):,} of {total}: {', '.join(counts)}")
     if finding.undecided:
-        details.append(f"{_count(len(finding.list_undecided()), noun)} without a verdict")
+        details.append(f"{many(len(finding.list_undecided()), noun)} without a verdict")
     if finding.unfinished:
-        details.append(_count(len(finding.unfinished), f"unfinished {noun}"))
+        details.append(many(len(finding.unfinished), f"unfinished {noun}"))
     if finding.vacuity:
         details.append(finding.vacuity)
     verdict = history_text.word(finding.verdict)

@@ -10,6 +10,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, no_overtime, overtime
+from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
 from dsmc.checker.fault_analysis.needs import Answer, needs
@@ -162,7 +163,9 @@ class _Checking:
         """Yield *unknown* for the reading that no run is stuck, if some run may be."""
         for stated in find_all_readings(unchosen(self._job)):
             if stated.word == STUCK and (count := self._restless.get(stated.subject)):
-                note = f"{_runs(count)} may be stuck: try more --rounds, or the default search"
+                note = (
+                    f"{many(count, 'run')} may be stuck: try more --rounds, or the default search"
+                )
                 yield Result(stated.placeholder, Verdict.UNKNOWN, note=note, reading=stated)
 
     def _result(self, number: int, announce: Listener) -> Result:
@@ -202,11 +205,11 @@ class _Checking:
         prop = self._system.properties[number]
         rounds, faults = self._options.rounds, self._options.fault_rounds
         known = f"in the synchronous model up to {rounds} rounds, faults up to round {faults}"
-        told = f"{known}, {_runs(found.runs)}"
+        told = f"{known}, {many(found.runs, 'run')}"
         if not self._search.steps:
             told += "; no step is ever enabled"
         elif not isinstance(prop, y.Invariant) and (restless := found.runs - found.at_rest):
-            told += f"; {_runs(restless)} did not become quiescent: try more --rounds"
+            told += f"; {many(restless, 'run')} did not become quiescent: try more --rounds"
             self._restless[prop.name] = restless
         return Result(prop, Verdict.UNKNOWN, note=told, own=NONE)
 
@@ -215,7 +218,7 @@ class _Checking:
         stopped = ""
         if self._options.minimise:
             run, stopped = minimise_in_time(self._machine, number, run)
-        note = f"found by {_runs(runs)}" + (f"; {stopped}" if stopped else "")
+        note = f"found by {many(runs, 'run')}" + (f"; {stopped}" if stopped else "")
         return self._with_needs(judge_run(self._job, self._machine, number, run, note))
 
     def _with_needs(self, result: Result) -> Result:
@@ -234,10 +237,6 @@ class _Checking:
         options = replace(self._options, limits=replace(self._options.limits, states=None))
         check = CheckContext(self._job, options, self._runner)
         return decide_with_fewer_faults(check, self._machine.system, variant)
-
-
-def _runs(count: int) -> str:
-    return f"{count:,} run{'s' * (count != 1)}"
 
 
 def _surprises(job: Job, results: tuple[Result, ...], stopped: str) -> tuple[Surprise, ...]:
