@@ -386,4 +386,3 @@ def test_without_a_child_nothing_passes(monkeypatch, executable):
     monkeypatch.setattr(sys, "executable", executable)
     survey = tier.survey_compilers()
     assert (survey.working, len(survey.failures)) == ([], 2)
-    assert tier.survey_compilers().working == []

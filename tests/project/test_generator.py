@@ -327,7 +327,7 @@ def accept_tiny(spec):
 def test_tiny_specs_use_the_whole_language():
     """Models, imports and scenarios are included."""
     grammar = (ROOT / "dsmc/frontend/syntax/grammar.lark").read_text()
-    missing = list_constructs(exempt=("Many", "Broken")) | set(re.findall(r'"([a-z]+)"', grammar))
+    missing = list_constructs(exempt=("Broken",)) | set(re.findall(r'"([a-z]+)"', grammar))
     for seed in range(3_000):
         spec = tiny.generate(seed)
         found = set()

@@ -106,7 +106,6 @@ def test_every_keyword_is_told_apart(rule):
 #: The interpreter checks no stricter readings, so it has none to excuse.
 UNREAD = {
     "Count": {"is_lowered"},
-    "Many": {"items"},
     "Assumption": {"description"},
     "Describe": {"library"},
     "Procedure": {"is_hidden", "is_callback", "is_handler", "is_hook"},

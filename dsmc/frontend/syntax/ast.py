@@ -11,12 +11,6 @@ from typing import TypeAlias
 from dsmc.base.frozen import Node
 
 
-class Many(Node):
-    """A rule with any number of children of one kind."""
-
-    items: tuple[Node, ...]
-
-
 class Broken(Node):
     """A part that could not be parsed. It was reported; everything after ignores it."""
 

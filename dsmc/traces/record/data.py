@@ -497,8 +497,6 @@ class TraceData(Frozen):
     operations: tuple[Bar, ...] = ()
     #: What is known of the faults that the violation needs.
     needs: tuple[Need, ...] = ()
-    #: Whether identical messages arrive as one, so that the real system may have no such run.
-    as_one: bool = False
     #: Whether it receives duplicated messages.
     copies: bool = False
     #: The initial and final values of the variables that the property reads.

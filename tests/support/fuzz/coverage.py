@@ -13,7 +13,7 @@ from dsmc.reduce.plan import SWITCHES
 from tests.support.common import ROOT
 
 #: Syntax that describes no behaviour: files, models, scenarios, and parts of the parser.
-_NOT_PROTOCOL = """Many Broken ImportFile Model Expect Setting Scenario TakesAction TakesMessage TakesStep
+_NOT_PROTOCOL = """Broken ImportFile Model Expect Setting Scenario TakesAction TakesMessage TakesStep
     TakesFault TakesHeal TakesPartition Expects AnySteps""".split()
 #: The grammar rules that choose a keyword, and the field of the syntax tree that holds it.
 _KEYWORDS = {
