@@ -241,7 +241,7 @@ CORRECTED = {
     ),
     "0.13.0: nested options are equal": Fault(
         f"{_UNSEEN}::test_none_differs_from_some_none",
-        Skip("backends.observing", "_convert_element", "plain(type, value, options)"),
+        Skip("backends.history_values", "_convert_element", "plain(type, value, options)"),
     ),
     "0.12.0: `holds` does not cover the end of a saga": Fault(
         f"{_COVERS}[holds]", Skip("checker.expectations", "should_hold", "False")

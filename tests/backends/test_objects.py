@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 from hypothesis import given
 
+from dsmc.backends.history_values import specification
 from dsmc.backends.objects import Typed
-from dsmc.backends.observing import specification
 from dsmc.base.source import Source
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Verdict

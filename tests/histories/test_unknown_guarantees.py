@@ -2,7 +2,8 @@
 
 import pytest
 
-from dsmc.backends.observing import _remembers, find_initial_value
+from dsmc.backends.history_values import find_initial_value
+from dsmc.backends.observer_choice import choose_observer
 from dsmc.base.frozen import replace
 from dsmc.histories import declarations
 from dsmc.histories.declarations import Family, Subject, list_declarations
@@ -52,7 +53,7 @@ def test_a_declaration_alone_is_not_checked(lowered, monkeypatch, subject):
     assert has_monitor(known)
     assert not has_monitor(unknown)
     with pytest.raises(UnknownGuaranteeError, match="integrity"):  # noqa: PT012 - either may raise
-        checker = _remembers(unknown, None)
+        checker = choose_observer(unknown, None)
         checker.step(checker.initial, HistoryEvent("does", (0, 0), method="deliver"))
 
 
@@ -61,7 +62,7 @@ def test_every_name_of_an_isolation_level_is_known(lowered):
     for level in list_declarations(Subject.TRANSACTIONS, Family.ISOLATION):
         for name in () if level.is_for_recordings else (level.name, *level.synonyms):
             assert has_monitor(rename(observer, name)), name
-            assert _remembers(rename(observer, name), None)
+            assert choose_observer(rename(observer, name), None)
 
 
 def test_a_declaration_alone_does_not_count_as_a_definition(monkeypatch):
@@ -79,5 +80,5 @@ def test_every_name_of_a_level_that_respects_real_time_sees_a_stale_read(lowered
     for level in list_declarations(Subject.TRANSACTIONS, Family.ISOLATION):
         if level.name in LEVELS:
             for name in (level.name, *level.synonyms):
-                state = follow(_remembers(rename(observer, name), None), writer + reader)
+                state = follow(choose_observer(rename(observer, name), None), writer + reader)
                 assert (state is VIOLATED) == LEVELS[level.name].orders.real_time, name

@@ -8,7 +8,7 @@ from itertools import chain
 
 from dsmc.analyses.conformance.raw import get_marks
 from dsmc.analyses.conformance.report import UncheckedProperty
-from dsmc.backends.observing import build_event
+from dsmc.backends.history_values import build_event
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import replace

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TypeAlias
 
-from dsmc.backends.observing import plain
+from dsmc.backends.history_values import plain
 from dsmc.backends.python.events import Event, Recorded
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.syntax import ast

@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterable, Iterator
 from typing import TypeAlias
 
-from dsmc.backends.observing import build_event, plain
+from dsmc.backends.history_values import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories import words

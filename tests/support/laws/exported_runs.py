@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from itertools import chain, islice
 
-from dsmc.backends.observing import build_event, plain
+from dsmc.backends.history_values import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.checker.api import compile_job

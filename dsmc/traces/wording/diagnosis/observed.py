@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from itertools import chain
 from typing import NamedTuple
 
-from dsmc.backends.observing import build_event, plain
+from dsmc.backends.history_values import build_event, plain
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import numbered
 from dsmc.frontend.guarantees import sees_crashes

@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from dsmc.backends.observing import build_database_event
+from dsmc.backends.history_values import build_database_event
 from dsmc.backends.python.events import Recorded
 from dsmc.base.frozen import replace
 from dsmc.histories.isolation import graph

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from itertools import pairwise
 
-from dsmc.backends.observing import plain, specification
+from dsmc.backends.history_values import plain, specification
 from dsmc.base.frozen import replace
 from dsmc.histories import words
 from dsmc.histories.budget import Budget

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.backends.observing import build_event, find_initial_value
+from dsmc.backends.history_values import build_event, find_initial_value
 from dsmc.backends.python.machine import numbered
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace

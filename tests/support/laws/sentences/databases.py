@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import NamedTuple
 
-from dsmc.backends.observing import build_database_event
+from dsmc.backends.history_values import build_database_event
 from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.transactions import DEPENDENCY
 

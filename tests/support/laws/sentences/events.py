@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import combinations
 from typing import NamedTuple
 
-from dsmc.backends.observing import plain
+from dsmc.backends.history_values import plain
 from dsmc.histories import words
 from dsmc.ir.system import SAVED, Purpose
 from dsmc.traces.record.threads import name_node

@@ -6,7 +6,7 @@ import functools
 import re
 from itertools import pairwise, product
 
-from dsmc.backends.observing import build_event, specification
+from dsmc.backends.history_values import build_event, specification
 from dsmc.base.frozen import replace
 from dsmc.histories.model import PENDING, Operation, Status
 from dsmc.ir.history import History as Declaration

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.observing import specification
+from dsmc.backends.history_values import specification
 from dsmc.histories.model import Status
 from dsmc.histories.objects import ILLEGAL
 from dsmc.ir.history import BROKEN

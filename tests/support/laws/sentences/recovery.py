@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 
-from dsmc.backends.observing import build_event
+from dsmc.backends.history_values import build_event
 from dsmc.backends.python.worlds import make_world
 from dsmc.ir import expr as x
 from dsmc.ir.evaluate import evaluate

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.backends.observing import plain
+from dsmc.backends.history_values import plain
 from tests.support.laws.sentences.clients import number_thread
 from tests.support.laws.sentences.events import ANOMALY, History, is_before, write
 from tests.support.laws.sentences.grammar import Category
