@@ -12,7 +12,7 @@ from dsmc.ir.print import print_system
 from dsmc.traces.scenarios.export import export_scenario
 from tests.support.agreement import assert_c_agrees, by_reference
 from tests.support.common import ROOT, system_of, words
-from tests.support.spec_files import check_verdicts, load_files
+from tests.support.spec_files import check_verdicts, check_warnings, load_files
 
 RELAY = """component Relay<Group, T> {
   const LIMIT = 1
@@ -114,7 +114,7 @@ def test_instances_do_not_interfere(tmp_path):
     found = check_verdicts(job)
     assert set(found.values()) == {"holds"}
     assert {"relay.bounded", "outer.nested.bounded", "inner"} < found.keys()
-    assert not check(job).warnings
+    assert not check_warnings(job)
 
 
 @pytest.mark.parametrize("name", ["n", "index", "to", "network", "count", "majority"])

@@ -3,8 +3,8 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import check, program_of, warnings
-from tests.support.spec_files import check_verdicts, load_files
+from dsmc.checker.api import check, program_of
+from tests.support.spec_files import check_verdicts, check_warnings, load_files
 
 LATE = """message Note
 role Sender { start { send Note to Receiver.1 } }
@@ -34,7 +34,7 @@ def test_an_effect_on_another_file_is_reported(tmp_path, text, one, other, warne
     text = text or 'import "one.dsm"\nimport "other.dsm"'
     (job,) = load_files(tmp_path, text, one=one, other=other)
     assert [(w.code, w.span.text) for w in check(job).warnings] == [("D818", warned)]
-    assert not warnings(*load_files(tmp_path, f"{text}\n{confirmation}"))
+    assert not check_warnings(*load_files(tmp_path, f"{text}\n{confirmation}"))
 
 
 def test_two_detectors_in_an_imported_file_are_one_error(tmp_path):

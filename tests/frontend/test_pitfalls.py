@@ -4,10 +4,10 @@ import pytest
 
 from dsmc.analyses.simulation import simulate
 from dsmc.base.diagnostics.codes import CODES
-from dsmc.checker.api import Options, check, load, program_of, warnings
+from dsmc.checker.api import Options, check, load, program_of
 from dsmc.engine.simulate import Plan
 from tests.support.common import system_of, words
-from tests.support.spec_files import find_pitfalls
+from tests.support.spec_files import check_warnings, find_pitfalls
 
 ACKS = """message Ack
 message Last
@@ -91,7 +91,7 @@ def test_the_suggested_form_changes_the_verdict(spec, engine, code, old, new, mi
     page = CODES[code]
     for text, codes, verdict in ((page.wrong, [code], misleading), (page.right, [], meant)):
         (job,) = load(spec(text.replace(old, new)))
-        assert [w.code for w in warnings(job)] == codes
+        assert [w.code for w in check_warnings(job)] == codes
         assert check(job, Options(engine=engine)).results[0].word == verdict
 
 
@@ -125,7 +125,7 @@ def test_the_suggested_form_changes_the_verdict(spec, engine, code, old, new, mi
 )
 def test_no_warning_where_it_cannot_matter(spec, code, old, new):
     (job,) = load(spec(CODES[code].wrong.replace(old, new)))
-    assert warnings(job) == ()
+    assert check_warnings(job) == ()
 
 
 def test_a_replica_that_misses_the_update_diverges(checked):

@@ -2,8 +2,9 @@
 
 import pytest
 
-from dsmc.checker.api import check, load, warnings
+from dsmc.checker.api import check, load
 from dsmc.frontend.static_warnings import list_unconfirmed_suspects
+from tests.support.spec_files import check_warnings
 
 SPEC = """message M(v: 0..1)
 message Go
@@ -35,7 +36,7 @@ def test_warns_if_the_verdict_depends_on_a_repeat(spec, sender, receiver, faults
     for option, verdict in (("", "holds"), (" counted", "violated")):
         (job,) = load(spec(text.replace("\n", option + "\n", 1)))
         assert check(job).result("done").word == verdict
-        assert ("D811" in [w.code for w in warnings(job)]) == (verdict == "holds")
+        assert ("D811" in [w.code for w in check_warnings(job)]) == (verdict == "holds")
 
 
 @pytest.mark.parametrize(
@@ -48,7 +49,7 @@ def test_warns_if_the_verdict_depends_on_a_repeat(spec, sender, receiver, faults
 )
 def test_no_warning_without_a_usable_repeat(spec, sender, receiver):
     (job,) = load(spec(SPEC.format(sender, receiver, "")))
-    assert "D811" not in [w.code for w in warnings(job)]
+    assert "D811" not in [w.code for w in check_warnings(job)]
 
 
 @pytest.mark.parametrize(

@@ -3,9 +3,9 @@
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import warnings
 from dsmc.traces.scenarios.matching import find_unmatchable
 from tests.support.common import words
+from tests.support.spec_files import check_warnings
 
 pytestmark = pytest.mark.verdicts
 
@@ -91,7 +91,7 @@ def test_a_range_error_leaves_an_impossible_scenario_open(checked, script, word)
 def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups, kind, never):
     text = f"role A[3] {{}}\nscenario s {kind} {{ partition {groups} }}"
     report = checked(text, f"{fault} at most 1")
-    assert [w.code for w in warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
+    assert [w.code for w in check_warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
 
 
 @pytest.mark.parametrize("other", ["", "; partition", "; flap {3} | {2}", "; partition at most 0"])
@@ -100,7 +100,7 @@ def test_a_partition_line_matches_a_one_way_fault_whatever_else_is_declared(chec
     role A[3] { on start { send M to A.1 }; on M { skip } }
     scenario s impossible { ...; partition {1} | {2, 3}; A.1 on M from A.2 }"""
     report = checked(text, f"partition asymmetric at most 1{other}")
-    assert (words(report)["s"], warnings(report.job)) == ("violated", ())
+    assert (words(report)["s"], check_warnings(report.job)) == ("violated", ())
 
 
 BOTH_WAYS = """message M

@@ -4,7 +4,13 @@ from pathlib import Path
 
 from dsmc import load
 from dsmc.base.diagnostics import Diagnostic, Mistakes
-from dsmc.checker.api import compile_job, warnings
+from dsmc.checker.api import Options, check_program, compile_job, program_of
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.review.loop import run_reviews
+from dsmc.checker.review.table import REVIEWS
+from dsmc.checker.review.warnings import find_warnings
+from dsmc.checker.run.runner import Runner
+from dsmc.engine.outcome import Limits
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.pitfalls import list_suspects
 from dsmc.frontend.project import Overrides, jobs_in
@@ -22,6 +28,18 @@ def check_verdicts(job):
     return {result.name: result.verdict.value for result in check(job).results}
 
 
+def check_warnings(job):
+    """Return the warnings of a short check of a job, or those that remain if it has errors."""
+    options = Options(limits=Limits(10_000), minimise=False, hunt=False)
+    reviews = [review for review in REVIEWS if review.subject == "warnings"]
+    try:
+        report = check_program(job, program_of(job), options)
+        context = CheckContext(job, options, Runner(options.limits))
+        return run_reviews(reviews, context, report).warnings
+    except Mistakes:
+        return find_warnings(job)
+
+
 def list_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
     """All mistakes in a file; of one without mistakes, what is warned of."""
     try:
@@ -30,7 +48,7 @@ def list_diagnostics(path: Path) -> tuple[Diagnostic, ...]:
             compile_job(job)
     except Mistakes as mistakes:
         return mistakes.diagnostics
-    return tuple(w for job in jobs for w in warnings(job))
+    return tuple(w for job in jobs for w in check_warnings(job))
 
 
 def find_pitfalls(program):
