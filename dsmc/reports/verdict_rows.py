@@ -79,7 +79,7 @@ class VerdictRows:
         for result in self._listed:
             cell = self._build_cell(result)
             if failed := self._find_failed_part(result):
-                verdict = f"{click.unstyle(cell.text)}, but {failed.text}"
+                verdict = f"{failed.text}; otherwise it {click.unstyle(cell.text)}"
                 cell = replace(cell, text=click.style(verdict, fg="red"))
             rows.append((name_property(result.prop, self._report.system), cell))
             if self._is_full:
