@@ -61,7 +61,7 @@ def select_properties(
                 readings[stated.name] = stated
 
     unchecked = (
-        UncheckedProperty(name, reason, is_beyond_logs=reason in _BEYOND_LOGS)
+        UncheckedProperty(name, reason, leaves_doubt=reason not in _BEYOND_LOGS)
         for name, reason in reasons.items()
     )
     return SelectedProperties(

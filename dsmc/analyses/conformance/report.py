@@ -67,8 +67,8 @@ class UncheckedProperty(Frozen):
 
     name: str
     reason: str
-    #: Whether no log can violate it, as with liveness. Any other unchecked property leaves a doubt.
-    is_beyond_logs: bool = False
+    #: Whether it keeps the logs from passing. Liveness does not, since no log can violate it.
+    leaves_doubt: bool = True
 
 
 class OpenField(Frozen):
@@ -187,7 +187,7 @@ class LogReport(Frozen):
             )
         if self.doubt:
             return self.doubt
-        undecided = [prop.name for prop in self.unchecked if not prop.is_beyond_logs]
+        undecided = [prop.name for prop in self.unchecked if prop.leaves_doubt]
         return f"{', '.join(undecided)} could not be checked" if undecided else ""
 
     @property

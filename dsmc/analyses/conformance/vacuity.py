@@ -1,4 +1,4 @@
-"""Finds the guarantees to which a matching run gives nothing to judge."""
+"""Finds the guarantees and properties to which a matching run gives nothing to judge."""
 
 from __future__ import annotations
 
@@ -6,16 +6,22 @@ from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
 
-from dsmc.analyses.conformance.raw import get_marks
+from dsmc.analyses.conformance.raw import get_marks, get_target
 from dsmc.analyses.conformance.report import UncheckedProperty
 from dsmc.backends.history_values import build_event
 from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import replace
+from dsmc.base.limits import polled
+from dsmc.checker.coverage.antecedents import claims
+from dsmc.engine.liveness.ltl import may_be
 from dsmc.frontend.guarantees import find_history, find_parts, list_methods, list_properties
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.histories.declarations import Need
 from dsmc.histories.observing.observers import HistoryEvent
 from dsmc.histories.vacuity import explain_vacuity
+from dsmc.ir import system as y
+from dsmc.ir.build import disj
 from dsmc.ir.history import History, Promise
 from dsmc.ir.protocol import Program
 
@@ -33,6 +39,27 @@ def list_vacuous(
         ]
         if all(reasons):
             yield UncheckedProperty(list_properties(program, promise)[0], reasons[0])
+
+
+def list_untested(machine: PythonMachine, steps: Sequence[RawStep]) -> Iterator[UncheckedProperty]:
+    """Yield each property of states whose antecedents are false throughout some steps.
+
+    The logs still pass. They show one run, and a healthy one seldom meets the antecedent of every property.
+    """
+    states = [*machine.starts, *map(get_target, steps)]
+    for prop in machine.system.properties:
+        if not isinstance(prop, y.Invariant | y.Quiescent) or is_prelude(prop.span.source):
+            continue
+        found = claims(prop.shown or prop.expr)
+        if not found or not all(claim.antecedents for claim in found):
+            continue
+
+        # The last antecedent of a claim includes the earlier ones.
+        last = [claim.antecedents[-1] for claim in found]
+        evaluate = machine.facts([disj(*(antecedent.holds for antecedent in last))])
+        if not any(evaluate(state) & may_be(0, True) for state in polled(states)):
+            reason = f"it is vacuous, since {last[0].never}"
+            yield UncheckedProperty(prop.name, reason, leaves_doubt=False)
 
 
 def _name_methods(need: Need, history: History) -> Need:

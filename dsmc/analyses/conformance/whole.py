@@ -38,7 +38,7 @@ from dsmc.analyses.conformance.report import (
 from dsmc.analyses.conformance.search import SEARCH_SECONDS, limit_states
 from dsmc.analyses.conformance.slicing import lower_relaxed, slice_system
 from dsmc.analyses.conformance.timeline import Positions, Timeline
-from dsmc.analyses.conformance.vacuity import list_vacuous
+from dsmc.analyses.conformance.vacuity import list_untested, list_vacuous
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.backends.python.machine import RawStep
 from dsmc.base.caching import cached_property
@@ -486,7 +486,7 @@ class SystemChecker:
             verdict=LogVerdict.CONFORMS,
             steps=len(steps),
             unexercised=unexercised,
-            unchecked=(*vacuous, *self._source.unchecked),
+            unchecked=(*vacuous, *list_untested(self.machine, steps), *self._source.unchecked),
             assumptions=tuple(list_assumptions(self.system, steps, ends)),
         )
 

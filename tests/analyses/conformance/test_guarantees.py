@@ -354,6 +354,14 @@ def test_only_liveness_may_stay_unjudged_in_a_log_that_passes(check_log, formula
     ]
 
 
+def test_an_invariant_is_reported_until_the_run_meets_its_antecedent(check_log):
+    text = COUNTED % "always (Bank.count == 2 implies Bank.count > 1)"
+    assert list_unchecked(check_log(text, [CHARGED])) == {
+        "once": "it is vacuous, since `Bank.count == 2` was never true"
+    }
+    assert not check_log(text, [CHARGED, CHARGED]).unchecked
+
+
 SHIPMENTS = """
 symbols Order[2]
 event placed(order: Order)
