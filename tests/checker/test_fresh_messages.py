@@ -4,11 +4,13 @@ import pytest
 
 from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check
+from dsmc.checker.api import check, compile_job, program_of
+from dsmc.checker.strategies.stuck.fresh import FreshMessages
+from dsmc.checker.strategies.stuck.methods import StuckQuestion
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.common import ROOT
-from tests.support.laws.stuck_methods import WAYS, prove
+from tests.support.laws.stuck_methods import WAYS, answer_alone, prove
 
 GOSSIP = """message State(version: 0..2)
 var writes: 0..2 = 0
@@ -171,6 +173,36 @@ def test_a_condition_that_keeps_turning_false_still_gets_its_warning(job):
     report = check(job(text + "faults { duplicate }"), IN_PYTHON)
     assert "fresh messages" in [entry.description for entry in report.attempts]
     assert "keeps turning false" in report.result("agree_never_stuck").note
+
+
+#: The report of a peer that lags is passed on forever, and switches a light each time.
+ECHO = GOSSIP.replace(
+    "never stuck agree { forall p in Peer:", "quiescent agree { forall p in Peer: not p.is_out and"
+).replace(
+    MERGE,
+    "if n < version and version == 2 { is_out := not is_out; send State(n) to self }"
+    f" else {{ {MERGE}; is_out := false }}",
+)
+#: An old message may undo the agreement of peers that have forgotten it, but only once.
+FORGETFUL = (
+    GOSSIP.partition("never stuck")[0]
+    + "faults { restart Peer at most 2 }\n"
+    + "quiescent agree { forall p in Peer, q in Peer: p.version == q.version }"
+)
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("text", "proved"), [(ECHO, []), (FORGETFUL, ["agree"])], ids=["echo", "once"]
+)
+def test_old_messages_must_not_keep_a_condition_turning_false(job, text, proved, way):
+    gossip = job(text)
+    question = StuckQuestion(program_of(gossip), compile_job(gossip), ("agree",))
+    assert list(answer_alone(FreshMessages(), gossip, WAYS[way], question)) == proved
+
+
+def test_the_echo_is_never_stuck(job):
+    assert list_proved(job(ECHO.replace("quiescent", "never stuck"))) == {"agree"}
 
 
 def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():

@@ -9,6 +9,8 @@ from dsmc import Limits, Options, Overrides, load
 from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.results import Vacuous
+from dsmc.checker.strategies.stuck.proofs import Recurrence
+from dsmc.checker.strategies.stuck.search import StuckSearch
 from tests.support.common import ROOT
 
 DESIGNS = {path.stem: path.read_text() for path in ROOT.glob("tests/data/stuck/*.dsm")}
@@ -113,6 +115,21 @@ def test_a_call_is_stuck_only_if_its_server_is_gone(run, faults, is_stuck):
     report = run(f"{CALL}faults {{ {faults} }}")
     assert bool(list_excuses(report)) == is_stuck
     assert has_note(report) != is_stuck
+
+
+@pytest.mark.parametrize(("update", "word"), [("true", "holds"), ("not is_calm", "unknown")])
+def test_a_proof_by_liveness_needs_a_condition_that_stays_true(run, monkeypatch, update, word):
+    def try_liveness(search):
+        search.driver.apply(Recurrence(search._prove))
+
+    monkeypatch.setattr(StuckSearch, "_try_all_methods", try_liveness)
+    report = run(f"""role Meter {{
+  var is_calm: bool = false
+  var parity: bool = false
+  timeout sample {{ parity := not parity; is_calm := {update} }}
+}}
+quiescent calm {{ Meter.is_calm }}""")
+    assert [result.word for result in report.readings] == [word]
 
 
 def test_a_condition_that_keeps_turning_false_gets_advice_that_works(run):

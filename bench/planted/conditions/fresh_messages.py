@@ -41,6 +41,10 @@ FAULTS = {
         f"{_STUCK}[one node has no way out]",
         Edit(_PROOF, "if not any(trapped):", "if not all(trapped):"),
     ),
+    "fresh messages: old messages let the condition settle": Fault(
+        f"{_TESTS}test_old_messages_must_not_keep_a_condition_turning_false[echo-in Python]",
+        Edit(_PROOF, "return not _can_alternate(paths, calm, failing, work)", "return True"),
+    ),
     "fresh messages: the graph is complete": Fault(
         f"{_HIDDEN}[a range error]",
         Edit(_PROOF, "stopped = graphs.explain_stop(built.paths.graph)", 'stopped = ""'),

@@ -26,6 +26,9 @@ class NodeSet(Frozen):
     def __invert__(self) -> NodeSet:
         return NodeSet(self.flags.translate(_NEGATION))
 
+    def __and__(self, other: NodeSet) -> NodeSet:
+        return ~(~self | ~other)
+
     def __or__(self, other: NodeSet) -> NodeSet:
         union = int.from_bytes(self.flags) | int.from_bytes(other.flags)
         return NodeSet(union.to_bytes(len(self.flags)))

@@ -40,7 +40,6 @@ def recall_or_search(
 
     answers = search()
     is_proved = all(answer.proof and not answer.unsettled_loop for answer in answers.values())
-    # After a proof, the search may still have been looking for a loop that unsettles the condition.
     if is_proved and is_final(check.runner):
         entry = {
             name: {"proof": answer.proof, "endless": answer.is_endless}

@@ -131,17 +131,15 @@ class Driver:
         for name in self.open:
             self.answers[name] = replace(self.answers[name], doubt=reason)
 
-    def apply(
-        self, method: Method, work: float = math.inf, *, also: Sequence[str] = ()
-    ) -> Findings | None:
+    def apply(self, method: Method, work: float = math.inf) -> Findings | None:
         """Run a method with at most some `work` at a time, and again for as long as a refinement may help.
 
-        It examines the open properties, and those in `also` for their loops. Return its last findings.
+        It examines the open properties. Return its last findings.
         """
         setting = self.setting
         spent = 0.0 if method.is_aside else self._spent
         findings = None
-        while names := (*self.open, *also):
+        while names := self.open:
             work_left = self._budget - spent
             if not method.is_general and (
                 work_left <= 0 or find_obstacle(method, setting.abstraction)
@@ -287,8 +285,6 @@ class Driver:
             answer = self.answers[name]
             if outcome.suspect and (found := confirm_stuck(outcome.suspect, name)):
                 self._record_counterexample(name, found)
-            elif not answer.doubt:
-                continue  # it was examined only for its loops
             elif outcome.is_proved and not unmet:
                 is_endless = answer.is_endless or self.has_seen_loop
                 proof = Proof(

@@ -12,8 +12,9 @@ from dsmc.checker.run.proved import PendingClaims
 from dsmc.checker.strategies.stuck.methods import Audit, Condition, Findings, Method, Outcome, Task
 from dsmc.engine.doubts import blame
 from dsmc.frontend.lower import lower
-from dsmc.frontend.variants import require_recurrence
+from dsmc.frontend.variants import require_liveness
 from dsmc.ir import system as y
+from dsmc.ir.history import ProgressForm
 from dsmc.ir.protocol import Program
 from dsmc.reduce.interface import Goal, Reduced, list_names
 from dsmc.reduce.plan import SWITCHES, Reductions
@@ -53,7 +54,10 @@ class Termination(Method):
 
 
 class Recurrence(Method):
-    """`always eventually` implies `never stuck`, under any fairness of work. So every message is `fair`."""
+    """`always eventually` implies `never stuck`, under any fairness of work. So every message is `fair`.
+
+    The stricter reading of `quiescent` needs a condition that stays true, and so takes `eventually always`.
+    """
 
     name = "always eventually"
     exemptions = dict.fromkeys(
@@ -66,7 +70,10 @@ class Recurrence(Method):
 
     def examine(self, task: Task) -> Findings | None:
         """See `Method`."""
-        program = require_recurrence(task.names, task.question.program)
+        form = ProgressForm.ALWAYS_EVENTUALLY
+        if task.question.reports_loops:
+            form = ProgressForm.EVENTUALLY_ALWAYS
+        program = require_liveness(form, task.names, task.question.program)
         system = lower(program)
         if not _is_only_work_fair(system):
             return None
