@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from functools import partial
 from itertools import chain
+from typing import cast
 
 from dsmc.analyses.conformance.raw import get_marks, get_target
 from dsmc.analyses.conformance.report import UncheckedProperty
@@ -13,7 +14,7 @@ from dsmc.backends.python.events import Recorded
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import replace
 from dsmc.base.limits import polled
-from dsmc.checker.coverage.antecedents import claims
+from dsmc.checker.coverage.antecedents import Antecedent, claims
 from dsmc.engine.liveness.ltl import may_be
 from dsmc.frontend.guarantees import find_history, find_parts, list_methods, list_properties
 from dsmc.frontend.prelude.library import is_prelude
@@ -54,8 +55,8 @@ def list_untested(machine: PythonMachine, steps: Sequence[RawStep]) -> Iterator[
         if not found or not all(claim.antecedents for claim in found):
             continue
 
-        # The last antecedent of a claim includes the earlier ones.
-        last = [claim.antecedents[-1] for claim in found]
+        # The last antecedent of a claim includes the earlier ones. Only a formula has triggers.
+        last = [cast("Antecedent", claim.antecedents[-1]) for claim in found]
         evaluate = machine.facts([disj(*(antecedent.holds for antecedent in last))])
         if not any(evaluate(state) & may_be(0, True) for state in polled(states)):
             reason = f"it is vacuous, since {last[0].never}"
