@@ -316,8 +316,9 @@ invariant kept { Coordinator.commits }
 def test_no_renaming_changes_a_verdict():
     with open_subject(Spec("votes", VOTES)) as subject:
         renamings = Renamings(subject.job)
-        assert len(renamings.pairs) > 50
-        for pair in renamings.pairs:
+        pairs = [pair for pair in renamings.pairs if pair[1] in re.findall(r"\w+", VOTES)]
+        assert len(pairs) > 50
+        for pair in pairs:
             outcomes = list(compare_renamed(subject, renamings.rename(*pair), pair[1]))
             assert all(outcome.agrees for outcome in outcomes), outcomes
 
@@ -384,6 +385,19 @@ NAMESAKES = {
         write_role("fun at(k: 0..1) = n == k; process { one: skip }", "const one = 1")
         + "\ninvariant i { R.at(one) }",
         "D219",
+    ),
+    "a message like a hook": (write_role("on crash { n := 1 }", "message crash"), "D219"),
+    "a message like a timeout": (
+        write_role("process { receive { timeout { n := 1 } } }", "message timeout"),
+        "D219",
+    ),
+    "a constant like the wildcard": (
+        write_role("on M {}", "const _ = 0\ninvariant i { M(_) in network }"),
+        "D219",
+    ),
+    "an alias like `bool`": (
+        "type bool = 0..2\ninvariant i { count(v for v in bool) == 2 }",
+        "D202",
     ),
     "a label like a message": (
         "proc p() { M: skip }\nconst v = 0\n"
@@ -471,6 +485,24 @@ ABSTRACT_NAMESAKES = {
         "enum Phase { idle, done }\nvar x: Phase",
         "enum Stage { idle }\nvar done: Stage",
         "x = done",
+        "D219",
+    ),
+    "an enum member without an expected type": (
+        "enum Phase { idle, done }\nvar x: Phase",
+        "enum Stage { idle }\nvar done: Stage",
+        "x = let phase = done: phase",
+        "D219",
+    ),
+    "a function without an expected type": (
+        "enum Op { put(v: 0..1), nop }\nvar x: Op",
+        "enum Command { nop }\nfun put(v: 0..1) = Command.nop",
+        "x = let op = put(0): op",
+        "D219",
+    ),
+    "a local": (
+        "enum Phase { idle, done }\nvar x: Phase",
+        "enum Stage { idle }\nvar stage: Stage",
+        "x = let done = stage: done",
         "D219",
     ),
     "a variant without fields": (
@@ -566,6 +598,15 @@ def test_a_mapping_may_name_the_types_that_both_specs_declare_alike(spec, checke
     text = """var n: bool
     refines r of "abstract.dsm" { x = {s for s in Slot}; entry = Entry(Op.put()) }"""
     assert words(checked(common + text)) == {"r": "holds"}
+
+
+@pytest.mark.parametrize(
+    ("declaration", "test"), [("var done: bool", "done"), ("fun done() = false", "done()")]
+)
+def test_a_mapping_may_test_the_namesake_of_an_abstract_member(spec, declaration, test):
+    spec("enum Phase { idle, done }\nvar x: Phase", "abstract.dsm")
+    mapping = f"x = if {test} then Phase.done else idle"
+    assert not list_errors(spec, f'{declaration}\nrefines r of "abstract.dsm" {{ {mapping} }}')
 
 
 @pytest.mark.parametrize("name", ["U", "T"])
@@ -772,3 +813,82 @@ def test_a_function_named_handled_asks_about_no_callback(spec, checked, callback
     invariant i {{ not R.outer.inner.is_done }}"""
     assert words(checked(text))["i"] == "violated"
     assert is_corrected(spec(text), "own-handled") == (callback == "job")
+
+
+@pytest.mark.parametrize("label", ["other", "K"])
+def test_a_fault_strikes_the_label_of_the_instance_that_it_names(checked, label):
+    text = f"""component C {{
+      const K = 1
+      joint K
+      var has_failed: bool
+      process {{ try {{ {label}: skip }} catch {{ has_failed := true }} }}
+    }}
+    use a: C
+    use b: C with a
+    role R {{}}
+    faults {{ fail b.{label} at most 1 }}
+    invariant i {{ not R.b.has_failed }}"""
+    assert words(checked(text))["i"] == "violated"
+
+
+def test_an_arm_names_no_case_by_the_namesake_of_its_enum(spec, checked):
+    spec("component C { enum Mode { fast, slow }\nvar m: Mode }", "library.dsm")
+    text = """import "library.dsm"
+    use c: C
+    enum Mode { fast, slow }
+    role R { invariant i { match c.m { QUALIFIER.fast => false, else => true } } }"""
+    assert [error.code for error in list_errors(spec, text.replace("QUALIFIER", "Mode"))] == [
+        "D313"
+    ]
+    assert words(checked(text.replace("QUALIFIER", "c.Mode")))["i"] == "violated"
+
+
+#: A spec whose `i` is violated, and the built-in name that its `NAME` takes.
+BUILT_IN_NAMESAKES = {
+    "each": """component C {
+      var seen: bag<bool, 2>
+      proc add(b: bool) { skip }
+      action a when seen.len == 0 { var NAME: bag<bool, 2> = seen; NAME.add(true); seen := NAME }
+    }
+    role R { use c: C }
+    invariant i { R.c.seen.len == 0 }""",
+    "Node": """import "library.dsm"
+    role R { use c: C }
+    invariant NAME { true }
+    invariant i { not R.c.inner.has_run }""",
+    "max": """var n: 0..2
+    proc NAME() { await n == 0 }
+    role R { action a when n == 0 { n := max(1, 1); n := 2 } }
+    transition i { n != 2 or old(n) != 0 }""",
+    "tick": """var n: lamport<2>
+    proc NAME() { await n == 0 }
+    role R { action a when n == 0 { n := tick(n); n := 2 } }
+    transition i { n != 2 or old(n) != 0 }""",
+}
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+@pytest.mark.parametrize("name", BUILT_IN_NAMESAKES)
+def test_a_declaration_changes_no_code_that_means_a_built_in_name(spec, checked, name, is_taken):
+    library = """component Inner<T> { var has_run: bool; role T { action a { has_run := true } } }
+    component C { use inner: Inner<Node> }"""
+    spec(library, "library.dsm")
+    text = BUILT_IN_NAMESAKES[name].replace("NAME", name if is_taken else "other")
+    assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "built-in-namesakes") == is_taken
+
+
+@pytest.mark.parametrize(
+    ("text", "renaming"),
+    [
+        (write_role("on M {}; on crash { skip }"), ("M", "crash")),
+        ("type Slot = 0..2", ("Slot", "bool")),
+        ("proc p() { skip }\nconst K = max(1, 2)", ("p", "max")),
+        ("const K = 1\nrole R { process { first: skip } }", ("first", "K")),
+        ('var s: bool\nrefines r of "abstract.dsm" { x = let k = s: idle }', ("k", "done")),
+    ],
+)
+def test_the_law_draws_each_kind_of_name(spec, text, renaming):
+    spec("enum Phase { idle, done }\nvar x: Phase", "abstract.dsm")
+    (job,) = load(spec(text))
+    assert renaming in [(declaration.name, name) for declaration, name in Renamings(job).pairs]

@@ -85,14 +85,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     declared = scope.declared.get(name)
     node = declared.node if declared else None
     is_variant = isinstance(hint, t.Message) and hint.name and name in dict(t.cases(hint))
-    if is_variant or isinstance(node, ast.Record):
-        for function in scope.functions_named.get(name, ()):
-            if not is_prelude(function.span.source):
-                names.report_abstract_namesake(scope, ident, function)
     match node:
         case ast.Message():
-            if is_variant:
-                names.report_abstract_namesake(scope, ident, node)
             return message(scope, name, e.arguments, env, e.span)
         case ast.Record():
             return _record(scope, name, node, e, env, hint)
@@ -104,10 +98,10 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     word = ir_names.written(name)  # a built-in has a suffix if it has a namesake
     options = functions.candidates(scope, ident, env)
     is_function = bool(options) or (Form.FUNCTION, word) in WRITTEN
-    procedure = procedures.find(scope, name, env)
-    if procedure and (procedure.result or not is_function):
+    if procedure := procedures.find(scope, name, env):
         return _refuse_procedure(scope, ident, procedure)
-    if is_function and hint is None:
+    is_built_in = is_function and all(is_prelude(option.node.span.source) for option in options)
+    if is_built_in and hint is None:
         _check_variant_namesakes(scope, ident, len(e.arguments))
     if options:
         return functions.call(scope, ident, e.arguments, env, e.span)

@@ -17,7 +17,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import functions, members
 from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName
-from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
+from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import types as t
 from dsmc.ir.names import written
 from dsmc.ir.selections import Selection
@@ -67,11 +67,11 @@ def list_fields(of: Type, case: int) -> tuple[tuple[str, Type], ...]:
 
 
 def find_case(name: str, of: Type) -> int | None:
-    """Return the number of the case with a name, which may be qualified by its enum."""
+    """Return the number of the case with a name, which the unique name of its enum may qualify."""
     names = list_case_names(of)
     qualifier, _, member = name.rpartition(".")
     enum = of.name if isinstance(of, t.Enum | t.Message) else ""
-    if name not in names and enum and drop_qualifier(qualifier) == drop_qualifier(enum):
+    if name not in names and enum and qualifier == enum:
         names = [drop_qualifier(case) for case in names]
         name = member
     return names.index(name) if name in names else None
@@ -236,12 +236,8 @@ def _read_expression(scope: Scope, e: Node, of: Type, env: Env) -> Constructor |
             node = scope.declared[name].node if name in scope.declared else None
             is_declared = name in scope.members or isinstance(node, ast.Message | ast.Record)
             is_likely = is_declared or _resembles_case(name, of)
-            is_case = find_case(name, of) is not None
             is_function = bool(functions.candidates(scope, ident, env))
-            if is_case and is_function and name not in list_case_names(of):
-                # An instance may be named like an enum that it cannot see.
-                scope.corrected.add(Corrected.COMPARED_NAMESAKE)
-            elif is_case or (is_likely and not is_function):
+            if name in list_case_names(of) or (is_likely and not is_function):
                 return Constructor(name, arguments, e.span)
     return None
 

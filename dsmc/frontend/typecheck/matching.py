@@ -13,7 +13,6 @@ from dsmc.frontend.typecheck import (
     alternatives,
     constructors,
     expressions,
-    names,
     operators,
     patterns,
 )
@@ -21,7 +20,7 @@ from dsmc.frontend.typecheck.constructors import Constructor
 from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.exhaustiveness import Coverage, Shape
 from dsmc.frontend.typecheck.expansion.markers import BoundName
-from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
+from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.ops import Form
@@ -257,7 +256,7 @@ class _ArmChecker:
 
     def _compare(self, written: ast.Expr, value: x.Expr) -> Shape | None:
         """Compare a value with a member of its type, a literal or a constant."""
-        case = _find_member(self._scope, written, value.type, self._env)
+        case = _find_member(written, value.type)
         if case is not None:
             self._test_case(value, case)
             return Shape(case)
@@ -285,22 +284,16 @@ class _ArmChecker:
         self.tests.append(replace(test).at(NOWHERE))
 
 
-def _find_member(scope: Scope, written: ast.Expr, of: Type, env: Env) -> int | None:
+def _find_member(written: ast.Expr, of: Type) -> int | None:
     """Return the case without fields that an expression names, as `red` or as `Color.red`."""
     match written:
         case ast.Name(name):
             case = constructors.find_case(name.text, of)
-            is_member = not names.is_value(scope, name.text, env)
         case ast.Member(ast.Name(enum), name):
             member = constructors.drop_qualifier(name.text)
             case = constructors.find_case(f"{enum.text}.{member}", of)
-            is_member = isinstance(names.find_type(scope, enum, env), t.Enum | t.Message)
         case _:
             return None
     if case is None or constructors.list_fields(of, case):
-        return None
-    if not is_member:
-        # A value, a role or an instance may be named like an enum that it cannot see.
-        scope.corrected.add(Corrected.COMPARED_NAMESAKE)
         return None
     return case

@@ -70,9 +70,6 @@ def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> 
 def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.Expr | None:
     name = ident.text
     declared = scope.declared.get(name)
-    is_valued = declared and isinstance(declared.node, ast.Const | ast.Variable | ast.Message)
-    if declared and is_valued and _is_expected_member(name, hint):
-        report_abstract_namesake(scope, ident, declared.node)
     match declared.node if declared else None:
         case ast.Const():
             return misconfigured.read(scope, ident, env)
@@ -101,18 +98,10 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     )
 
 
-def _is_expected_member(name: str, hint: Type | None) -> bool:
-    """Is the expected type an enum that has this member, or an option of one?"""
-    wanted = hint.of if isinstance(hint, t.Option) else hint
-    if isinstance(wanted, t.Message) and wanted.name:
-        return name in dict(t.cases(wanted))
-    return isinstance(wanted, t.Enum) and name in wanted.members
-
-
-def report_abstract_namesake(scope: Scope, ident: ast.Ident, concrete: Node) -> None:
+def report_abstract_namesake(scope: Scope, ident: ast.Ident, namesake: Node) -> None:
     """Report a name in a refinement mapping that both specs declare. The resolver sees only one spec."""
     if ident.text not in scope.forgiven:
-        notes = (Note(locate_name(concrete), f"`{ident.text}` is declared here"),)
+        notes = (Note(locate_name(namesake), f"`{ident.text}` is declared here"),)
         label = "the abstract spec declares it too"
         help = "rename one of the two declarations"
         message = f"`{ident.text}` is ambiguous"

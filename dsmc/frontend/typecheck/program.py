@@ -176,6 +176,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     within = _within(scope, items, instance)
     promises = histories.promises(scope, [(item, of.doc(item)) for item, of in items])
     excused = histories.check_excuses(scope, [item for item, _ in items], promises)
+    stated = declared | {promise.property for promise in promises}
     started = _variables(scope, items)
     defaults.check_all(scope)
     # All expressions are checked by now: what they use of functions and variables is known.
@@ -197,7 +198,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
             definitions.complete(histories.begun(scope, h), pure) for h in scope.histories.values()
         ),
         promises=tuple(
-            replace(promise, taken=declared & ({*promise.list_names()} - {promise.property}))
+            replace(promise, taken=stated & ({*promise.list_names()} - {promise.property}))
             for promise in promises
         ),
         excused=excused, declared=declared, label_tests=frozenset(scope.label_tests),

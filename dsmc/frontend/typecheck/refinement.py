@@ -24,6 +24,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import poisoned
 from dsmc.frontend.typecheck.expansion import Expanded, expand
+from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
@@ -397,7 +398,10 @@ class _Refines:
         return scope
 
     def _report_namesakes(self) -> None:
-        """Report each use, in a mapping, of a type or a variant that the two specs declare differently."""
+        """Report each name in a mapping that has one meaning in the abstract spec, and another one here."""
+        offered = dict(self._list_offered())
+        rivals = {name: self._find_rival(name, abstract) for name, abstract in offered.items()}
+        rivals |= self._namesakes
         lines = (item for item in self._node.items if isinstance(item, ast.Mapped))
         for part in (part for line in lines for part in inside(line.value)):
             match part:
@@ -406,9 +410,40 @@ class _Refines:
                     | ast.TypeName(ast.Ident(name))
                     | ast.GenericType(name)
                 ):
-                    if name in self._namesakes:
+                    if rival := rivals.get(name):
                         use = ast.Ident(name).at(part.span)
-                        names.report_abstract_namesake(self._scope, use, self._namesakes[name])
+                        names.report_abstract_namesake(self._scope, use, rival)
+            for local in _list_bound(part):
+                if local.text in offered:
+                    names.report_abstract_namesake(self._scope, local, offered[local.text])
+
+    def _list_offered(self) -> Iterator[tuple[str, Node]]:
+        """Yield the abstract types and enum members, which a mapping sees beside the concrete names."""
+        for name in self._list_declared(*_TYPES):
+            declared = self._abstract.declared[name].node
+            if not is_prelude(declared.span.source):
+                yield name, declared
+            if isinstance(declared, ast.Enum):
+                yield from ((member.name.text, member) for member in declared.members)
+
+    def _find_rival(self, name: str, abstract: Node) -> Node | None:
+        """Return the concrete declaration that would fit where an abstract constructor is meant."""
+        concrete = self._scope
+        twin = concrete.declared[name].node if name in concrete.declared else None
+        if getattr(abstract, "fields", ()):
+            if isinstance(twin, ast.Message):
+                return twin
+            functions = concrete.functions_named.get(name, ())
+            return next((found for found in functions if not is_prelude(found.span.source)), None)
+
+        if isinstance(twin, ast.Const):
+            of = constants.constant(concrete, name).type
+        elif isinstance(twin, ast.Variable):
+            of = variables.shared(concrete, name).type
+        else:
+            return None
+        content = of.of if isinstance(of, t.Option) else of
+        return twin if isinstance(content, t.Enum | t.Message) else None
 
     def _collect_namesakes(self) -> None:
         """Repeat the search until it finds no more, because a default that names a namesake differs too."""
@@ -484,6 +519,16 @@ class _Refines:
         for member, enums in self._abstract.members.items():
             added = [(new_name, number) for enum, number in enums if enum == name]
             scope.members[member] = [*scope.members.get(member, ()), *added]
+
+
+def _list_bound(node: Node) -> tuple[ast.Ident, ...]:
+    """Return the locals that one node of an expression declares."""
+    match node:
+        case ast.Binder(bound):
+            return bound
+        case ast.LocalValue(name) | (BoundName() as name):
+            return (name,)
+    return ()
 
 
 def _join_name(name: ast.Dotted) -> str:

@@ -45,7 +45,6 @@ class Corrected(enum.Enum):
     ABSTRACT_FIELDS = enum.auto()
     SCENARIO_NAMESAKE = enum.auto()
     NESTED_PARAMETER = enum.auto()
-    COMPARED_NAMESAKE = enum.auto()
 
 
 class Env(Frozen):
@@ -83,7 +82,7 @@ class Env(Frozen):
 CONSTANT = Env({}, Mode.CONSTANT)
 
 #: Names of types that are not words of the grammar.
-BUILT_IN = ("Node", "mutex", "rwlock")
+BUILT_IN = ("Node", "bool", "mutex", "rwlock")
 #: Declarations whose names no type can be taken for: nothing in a spec speaks of them.
 _PROPERTIES = (
     ast.Formula, ast.Law, ast.LeadsTo, ast.Witness, ast.WitnessAction, ast.Refines,

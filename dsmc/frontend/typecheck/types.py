@@ -47,7 +47,7 @@ def named(scope: Scope, name: ast.Ident) -> Type:
     found = lookup(scope, name.text, name.span)
     if found is None:
         types = {n for n, d in scope.declared.items() if isinstance(d.node, _TYPE_NODES)}
-        known = types | {"bool", "message", *BUILT_IN}
+        known = types | {"message", *BUILT_IN}
         if name.text in scope.declared:
             help = did_you_mean(name.text, known)
             scope.problems.add("D303", name.span, f"`{name.text}` is not a type", help=help)

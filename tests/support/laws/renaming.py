@@ -3,22 +3,30 @@
 The resolver says which words are the uses of a declaration. If a new name captured other words, or lost
 some of its own, the system would change without an error.
 
-The language itself gives two renamings a meaning, so they are left out. In a pattern, a capitalised name
-and a member of an enum compare, while other names bind. And a spec may take the name of a built-in function
-or of a clock's, which all its calls then mean.
+The new names are those of the spec, of the library and of the enum members in a spec that it refines, and
+all words that the language knows without a declaration but does not reserve.
+
+The language itself gives some renamings a meaning, so they are left out. In a pattern, a capitalised name
+and a member of an enum compare, while other names bind, and `_` declares nothing. A spec may take the name
+of a built-in function or of a clock's, which all its calls then mean. Equal labels are one label, the line
+`heal` of a scenario is no action, and `refines` pairs the declarations of two specs by their names.
 """
 
 from __future__ import annotations
 
+import functools
 import re
+from collections import defaultdict
 
 from dsmc import Mistakes
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.prelude.library import is_clock_library
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.parser import keywords, reserved_words
 from dsmc.frontend.typecheck.resolver import resolve
-from dsmc.frontend.typecheck.resolver.namespaces import ANY, CALLED, CASES, STATE, STEPS
-from dsmc.frontend.typecheck.resolver.uses import BUILT_IN
+from dsmc.frontend.typecheck.resolver.namespaces import ANY, CALLED, CASES, PROPERTIES, STATE, STEPS
+from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS
+from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.ops import WRITTEN
 from dsmc.search.native.checkpoint.systems import hash_system
 from tests.support.laws.law import AGREES, Law, confirm, differ
@@ -26,10 +34,18 @@ from tests.support.laws.rewriting import join_assertions
 from tests.support.laws.subject import list_verdicts
 from tests.support.meaning.rewrites import edit_text
 
-#: Names that mean something in one place only, without a declaration.
-_KEYWORDS = {"all", "from", "majority", "quorum", "to"}
-_BUILT_IN = BUILT_IN | {word for _, word in WRITTEN} | {"at", "finished", "get", "keys"}
-_RENAMINGS_PER_SPEC = 12
+_BUILT_IN = BUILT_IN_CALLS | {word for _, word in WRITTEN} | {"at", "finished", "keys"}
+#: The names that mean something in some places only, and that the grammar does not list.
+_CONTEXTUAL = {"_", "Thread", "each", "handled", "sleep", "thread", "transaction", "up"}
+_RENAMED = ANY | STEPS | PROPERTIES | ast.Component | ast.EventDeclaration | ast.Labelled
+_RENAMINGS_PER_KIND = 4
+
+
+@functools.cache
+def list_special_names():
+    """Return the words that a spec may declare, although they have a meaning of their own."""
+    words = _BUILT_IN | _CONTEXTUAL | keywords()
+    return {word for word in words if word.isidentifier()} - reserved_words()
 
 
 class Renamings:
@@ -47,7 +63,13 @@ class Renamings:
                     uncertain.add(declaration)
 
         every = list(self._places)
-        names = {declaration.name for declaration in every} | set(resolution.fields) | _KEYWORDS
+        refined = (file for _, files in job.files[-1].refined for file in files)
+        abstract = [node for file in refined for node in inside(file.file)]
+        names = {declaration.name for declaration in every} | set(resolution.fields)
+        names |= {node.name.text for node in abstract if isinstance(node, ast.Variant)}
+        names |= list_special_names()
+        self._paired = {node.text for node in abstract if isinstance(node, ast.Ident)}
+        self._labels = {one.name for one in every if isinstance(one.node, ast.Labelled)}
         of_clocks = {one.name for one in every if is_clock_library(one.place.source)}
         self._in_use = (_BUILT_IN | of_clocks) & set(re.findall(r"\w+", self._source.text))
         self._bound = {one.name for one in every if one.may_compare}
@@ -56,13 +78,25 @@ class Renamings:
         self.pairs = [
             (declaration, name)
             for declaration in own
-            if isinstance(declaration.node, ANY | STEPS)
+            if isinstance(declaration.node, _RENAMED)
             for name in sorted(names - {declaration.name})
             if not self._has_meaning(declaration, name)
         ]
 
     def _has_meaning(self, declaration, name):
-        if name in self._in_use and isinstance(declaration.node, CALLED | STATE | ast.Const):
+        node = declaration.node
+        if isinstance(node, ast.Labelled):
+            return name in self._labels
+        if isinstance(node, STEPS):
+            return name == "heal"
+        if declaration.is_local and name == "_":
+            return True
+        if not declaration.is_local and declaration.name in self._paired:
+            return True
+
+        gives_no_value = isinstance(node, ast.Procedure) and not node.result
+        hides = isinstance(node, CALLED | STATE | ast.Const) and not gives_no_value
+        if hides and name in self._in_use:
             return True
         compares = isinstance(declaration.node, CASES) or name[0].isupper()
         if compares and name in self._bound:
@@ -97,12 +131,16 @@ def compare_renamed(subject, text, detail):
 
 
 def rename_declarations(subject, rng):
-    """Half of the new names are the spec's own, which are far fewer than the library's."""
+    """Draw equally from the words of the spec, the special names and the far more of the library."""
     renamings = Renamings(subject.job)
     words = set(re.findall(r"\w+", subject.text))
-    for is_own in (True, False):
-        pairs = [pair for pair in renamings.pairs if (pair[1] in words) == is_own]
-        for declaration, name in rng.sample(pairs, min(len(pairs), _RENAMINGS_PER_SPEC // 2)):
+    pairs_by_kind = defaultdict(list)
+    for declaration, name in renamings.pairs:
+        kind = "own" if name in words else "special" if name in list_special_names() else "library"
+        pairs_by_kind[kind].append((declaration, name))
+
+    for pairs in pairs_by_kind.values():
+        for declaration, name in rng.sample(pairs, min(len(pairs), _RENAMINGS_PER_KIND)):
             detail = f"with `{name}` for the `{declaration.name}` of line {declaration.place.line}"
             yield from compare_renamed(subject, renamings.rename(declaration, name), detail)
 

@@ -632,4 +632,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a component's own `handled` was taken for the test of another component's callback",
         spellings.calls_own_handled,
     ),
+    Correction(
+        "built-in-namesakes",
+        "a declaration changed code that meant `Node`, `each` or a built-in function of its name",
+        spellings.declares_built_in_name,
+    ),
 )

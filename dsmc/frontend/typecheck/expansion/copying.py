@@ -33,6 +33,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
 from dsmc.frontend.typecheck.resolver.resolution import Resolution
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS, OF_EVERY_NODE, strip_members
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
+from dsmc.ir.ops import WRITTEN, Form
 
 #: Declarations by name.
 Table = Mapping[str, Sequence[Declaration]]
@@ -90,6 +91,10 @@ class Copier:
                 return self._copy_member(node, is_called=False)
             case ast.Call(ast.Member() as method):
                 return self.copy_fields(node, function=self._copy_member(method, is_called=True))
+            case ast.CallStatement(ast.Call(ast.Name()) as call):
+                return self.copy_fields(node, call=self.copy_fields(call))
+            case ast.Call(ast.Name(name) as callee) if built_in := self._pass_over_procedure(name):
+                return self.copy_fields(node, function=replace(callee, ident=built_in))
             case ast.Compared(value):
                 return self.copy(value)
             case ast.Path() | ast.Dotted():
@@ -102,7 +107,10 @@ class Copier:
             case ast.OnCommit(ast.Ident() as name) if instance := self.find_instance(name):
                 return self.copy_fields(node, instance=replace(name, text=instance.group[0].name))
         if (field := _TEXT_FIELDS.get(type(node))) and (reference := self.get_reference(node)):
-            return self.copy_fields(node, **{field: self._spell(getattr(node, field), reference)})
+            words = getattr(node, field).split(".")
+            length = len(reference.instances) + 1  # the member of an enum may follow
+            head = self._spell(".".join(words[:length]), reference)
+            return self.copy_fields(node, **{field: ".".join((head, *words[length:]))})
         return self.copy_fields(node)
 
     def copy_fields(self, node: Any, **given: Any) -> Any:
@@ -183,6 +191,17 @@ class Copier:
         if _hides_function(name, reference):
             return MemberName(text).at(name.span)
         return name
+
+    def _pass_over_procedure(self, name: ast.Ident) -> RestrictedName | None:
+        """Return the built-in function that an expression calls, if its namesake has no result to give."""
+        reference = self.get_reference(name)
+        callee = reference.declarations[0].node if reference and reference.declarations else None
+        if not isinstance(callee, ast.Procedure) or callee.result:
+            return None
+        of_clocks = Reference(self.resolution.clocks.find(name.text, ast.Function))
+        if of_clocks.declarations or (Form.FUNCTION, name.text) in WRITTEN:
+            return _restrict(name, of_clocks, has_suffix=True)
+        return None
 
     def _has_unseen_rival(self, name: ast.Ident, reference: Reference) -> bool:
         """Could the type checker take another function or enum member for this name?"""

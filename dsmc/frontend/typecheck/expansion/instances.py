@@ -368,7 +368,7 @@ class RoleExpander:
                 case ast.GenericType(generic):
                     return generic
                 case _:
-                    return name
+                    return ir_names.written(name)  # `Node` has a suffix if it has a namesake
 
     def _list_aliases(self) -> dict[str, ast.TypeAlias_]:
         """Return the expanded aliases of the files and the instances so far that could stand for a role."""

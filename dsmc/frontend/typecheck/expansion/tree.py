@@ -54,7 +54,8 @@ class UsedComponent:
         name = member.name
         is_joint = _can_be_joint(member) and ast.Ident(name) in self.joint
         # A step and a procedure of a standard component may have one name, by which specs refer to both.
-        if isinstance(member.node, ast.Procedure) and self.members.find_own(name, STEPS):
+        has_step = self.is_standard and self.members.find_own(name, STEPS)
+        if has_step and isinstance(member.node, ast.Procedure):
             name = numbered(name, 2)
         return (self.group[0] if is_joint else self).prefix + name
 

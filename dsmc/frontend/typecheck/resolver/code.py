@@ -31,9 +31,16 @@ from dsmc.frontend.typecheck.traffic import children
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, Takes
 
-_FAULT_TARGETS = ast.Role | ast.Message | ast.Labelled | ast.Const | ast.Use | STEPS
-#: The targets whose members or fields a fault's condition sees. A label may have the same name.
-_STRUCK = {Takes.ROLE: ast.Role, Takes.MESSAGE: ast.Message | ast.Use}
+#: What the path in a scenario or after `by action` can begin with.
+_PATH_HEADS = ast.Role | ast.Message | ast.Const | ast.Use | STEPS
+#: What a fault's target can be. A label may have the name of any other declaration.
+_STRUCK = {
+    Takes.ROLE: ast.Role,
+    Takes.MESSAGE: ast.Message | ast.Use,
+    Takes.LABEL: ast.Labelled,
+    Takes.CONSTANT: ast.Const,
+    Takes.CODE: STEPS | ast.Message,
+}
 
 
 class CodeResolver(UseResolver):
@@ -179,9 +186,13 @@ class CodeResolver(UseResolver):
             word = "majority"
         else:
             return
-        for value in names.find(word, DATA | ast.Function):
-            if not getattr(value.node, "parameters", ()):
-                self.resolution.clashes.append(Clash(value, None, count.span))
+        self._check_keyword(word, count.span, names, DATA | ast.Function)
+
+    def _check_keyword(self, word: str, place: Span, names: Namespace, kinds: Any) -> None:
+        """Report a keyword that stands where a visible declaration of its name could stand too."""
+        for namesake in names.find(word, kinds):
+            if not getattr(namesake.node, "parameters", ()):  # a call would have arguments
+                self.resolution.clashes.append(Clash(namesake, None, place))
 
     def _visit_leads_to(
         self, trigger: ast.Expr, goal: ast.Expr, names: Namespace, region: Span
@@ -262,8 +273,7 @@ class CodeResolver(UseResolver):
     def _visit_fault(self, clause: ast.FaultClause, names: Namespace) -> None:
         """The condition of a fault also sees the members of its role, or the parts of its message."""
         takes, words = _read_fault(clause)
-        kinds = _STRUCK.get(takes, _FAULT_TARGETS)
-        references = [self.use_text(word, word.text, names, kinds) for word in words]
+        references = [self.use_text(word, word.text, names, _STRUCK[takes]) for word in words]
         if takes is Takes.CODE:
             for word in words:
                 self.note_selector(ast.Ident(word.text).at(word.span), STEPS)
@@ -333,6 +343,10 @@ class CodeResolver(UseResolver):
                 self.note_selector(name, ast.Param)
             case ast.GenericType(name):
                 self.use_text(node, name, names, GENERIC)
+            case ast.Hook(event):
+                self._check_keyword(event, _get_head(node), names, ast.Message)
+            case ast.TimeoutArm(after=None):
+                self._check_keyword("timeout", _get_head(node), names, ast.Message)
             case ast.Emit(event):
                 self.use(event, names, ast.EventDeclaration)
             case ast.Sync(ast.Ident() as variable):
@@ -372,7 +386,7 @@ class CodeResolver(UseResolver):
             case ast.TakesStep(_, ast.Ident() as label):
                 self.use(label, names, ast.Labelled)
             case ast.Path() | ast.Dotted():
-                self._use_steps(node, names, _FAULT_TARGETS)
+                self._use_steps(node, names, _PATH_HEADS)
         self._visit_all(rest, names)
 
     def _check_error(self, name: ast.Ident, names: Namespace) -> None:
@@ -421,6 +435,10 @@ class CodeResolver(UseResolver):
             self.resolution.references[id(rest[0])], _ = self.use_path(rest, names, STEPS)
         else:
             self.note_selector(rest[0], STEPS)
+
+
+def _get_head(code: ast.Hook | ast.TimeoutArm) -> Span:
+    return code.span._replace(end=code.body.span.start)
 
 
 def _read_fault(clause: ast.FaultClause) -> tuple[Takes, list[ast.Word]]:

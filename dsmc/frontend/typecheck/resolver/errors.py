@@ -16,6 +16,13 @@ from dsmc.frontend.typecheck.resolver.namespaces import DATA, STATE, Declaration
 from dsmc.frontend.typecheck.resolver.resolution import Clash, Resolution
 
 _QUORUMS = ast.QuorumHandler | ast.Collect
+#: The words that a declaration may have as its name, with what they mean without it.
+_KEYWORDS = {
+    **dict.fromkeys(("all", "majority", "quorum"), "before `of`, it is also a keyword"),
+    **dict.fromkeys(("start", "crash", "restart"), "after `on`, it is also a keyword"),
+    "timeout": "in a `receive`, it is also a keyword",
+    "_": "in a pattern, it matches every value",
+}
 
 
 def explain_clashes(resolution: Resolution) -> list[Diagnostic]:
@@ -74,10 +81,9 @@ def _explain(resolution: Resolution, clash: Clash) -> Diagnostic:
 
 def _describe_keyword(clash: Clash) -> str:
     """Return the meaning of an ambiguous word that has no declaration to point at."""
-    if clash.outer is None and clash.inner.name in ("all", "majority", "quorum"):
-        return "before `of`, it is also a keyword"
     if clash.outer is None:
-        return "it is also built in, and this file does not import the declaration"
+        built_in = "it is also built in, and this file does not import the declaration"
+        return _KEYWORDS.get(clash.inner.name, built_in)
     if NOWHERE in (clash.inner.place, clash.outer.place):
         end = "receiver" if clash.inner.name == "to" else "sender"
         return f"it is also the {end} of the message"

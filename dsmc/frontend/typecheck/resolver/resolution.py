@@ -15,6 +15,9 @@ from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.resolver.namespaces import (
+    CASES,
+    DATA,
+    TYPES,
     Declaration,
     Namespace,
     Reference,
@@ -93,6 +96,8 @@ class Resolution:
         rivals = (rival for rival in home.list_visible(name.text) if clashes(declaration, rival))
         if rival := next(rivals, None):
             self.clashes.append(Clash(declaration, rival))
+        elif name.text == "_" and isinstance(node, DATA | CASES | TYPES):
+            self.clashes.append(Clash(declaration, None, name.span))
         home.table.setdefault(name.text, []).append(declaration)
         self.references[id(name)] = Reference((declaration,))
         self.occurrences.append(Occurrence(name.span, (declaration,)))

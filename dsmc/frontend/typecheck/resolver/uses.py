@@ -65,10 +65,11 @@ class UseResolver(ABC):
         """Resolve the name with which a node begins, such as the `rpc.Call` of a pattern."""
         words = split_words(text, node.span)
         reference, length = self.use_path(words, names, kinds)
-        if length == len(words):
-            self.resolution.references[id(node)] = reference
-        elif reference.names(ast.Enum):
+        is_member_of_enum = length < len(words) and reference.names(ast.Enum)
+        if is_member_of_enum:
             self._use_variant(reference, words[length])
+        if length == len(words) or is_member_of_enum:
+            self.resolution.references[id(node)] = reference
         return reference
 
     def use_path(
@@ -217,6 +218,7 @@ class UseResolver(ABC):
         own = names.find_enclosing(ast.Role | ast.Component)
         component = names.find_enclosing(ast.Component)
         is_each = component is not None and e.of == ast.Name(ast.Ident("each"))
+        is_each = is_each and not names.find("each", ANY)
         is_own = isinstance(e.of, ast.OwnNode) or (is_each and kinds is CALLED)
         if kinds is CALLED:
             wanted = ast.Function | PROCEDURES if is_own else ast.Function

@@ -17,6 +17,8 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.resolver import resolve
+from dsmc.frontend.typecheck.resolver.namespaces import DATA, Declaration
 from dsmc.frontend.typecheck.scope import Corrected
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
@@ -191,8 +193,33 @@ def labels_like_action(job: Job, system: System) -> bool:
 
 
 def compares_with_namesake(job: Job, _: System) -> bool:
-    """Return whether a pattern compares with a value that is spelled like a member of its enum."""
-    return _has(job, Corrected.COMPARED_NAMESAKE)
+    """Return whether a value, a role or an instance has the name of an enum, which it cannot see."""
+    declared = _list_declarations(job)
+    enums = {found.name for found in declared if isinstance(found.node, ast.Enum)}
+    own = (found for found in declared if not is_prelude(found.place.source))
+    return any(
+        found.name in enums and isinstance(found.node, DATA | ast.Role | ast.Use) for found in own
+    )
+
+
+def declares_built_in_name(job: Job, _: System) -> bool:
+    """Return whether a spec declares `Node` or `each`, or calls the namesake of a procedure for a value."""
+    own = [found for found in _list_declarations(job) if not is_prelude(found.place.source)]
+    for found in own:
+        is_in_component = found.home.find_enclosing(ast.Component) is not None
+        if found.name == "Node" or (found.name == "each" and is_in_component):
+            return True
+
+    nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+    statements = {id(node.call) for node in nodes if isinstance(node, ast.CallStatement)}
+    calls = (node for node in nodes if isinstance(node, ast.Call) and id(node) not in statements)
+    callees = {call.function for call in calls}
+    procedures = (node for node in nodes if isinstance(node, ast.Procedure))
+    return any(ast.Name(found.name) in callees and not found.result for found in procedures)
+
+
+def _list_declarations(job: Job) -> set[Declaration]:
+    return {found for word in resolve(job.files).occurrences for found in word.declarations}
 
 
 def calls_own_handled(job: Job, _: System) -> bool:
