@@ -892,3 +892,15 @@ def test_the_law_draws_each_kind_of_name(spec, text, renaming):
     spec("enum Phase { idle, done }\nvar x: Phase", "abstract.dsm")
     (job,) = load(spec(text))
     assert renaming in [(declaration.name, name) for declaration, name in Renamings(job).pairs]
+
+
+def test_the_part_of_a_guarantee_does_not_take_the_name_of_another(spec):
+    text = """history a: saga<1..1>
+    history a_at_rest: saga<1..1>
+    role R { on start { a.begin(); a.step(1); a_at_rest.begin(); a_at_rest.step(1) } }
+    guarantee all_or_compensated(a)
+    guarantee all_or_compensated(a_at_rest)"""
+    (job,) = load(spec(text))
+    names = [result.name for result in check(job).results]
+    assert "all_or_compensated_a_at_rest'" in names
+    assert len(names) == len(set(names))
