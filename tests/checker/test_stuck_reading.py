@@ -94,7 +94,9 @@ def test_a_fix_gets_at_most_a_note(run, name):
         ("holds", Vacuous.NO, "")
     }
     assert not list_excuses(report)
-    assert has_note(report) == (name != "short_watchdog")  # that fix leaves no loop
+    has_loop = name != "short_watchdog"
+    has_reading = name != "silent_duplicate"  # the guarantee of a saga itself rules out stuck runs
+    assert has_note(report) == (has_loop and has_reading)
 
 
 @pytest.mark.not_in_ci(but=["polling_shard"])
