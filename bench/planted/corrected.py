@@ -149,7 +149,7 @@ CORRECTED = {
     ),
     "0.13.0: a role's variable hides the index of a node from a component": Fault(
         f"{_RESOLVER}a_role_does_not_hide_a_built_in_member_from_a_component",
-        Skip("frontend.typecheck.resolver.uses", "UseResolver._is_built_in", "False"),
+        Edit("frontend.typecheck.resolver.uses", " or name.text in OF_EVERY_NODE", ""),
     ),
     "0.13.0: an abstract call loses its delay bound": Fault(
         "frontend/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",

@@ -386,6 +386,63 @@ NAMESAKES = {
         + "\ninvariant i { R.at(one) }",
         "D219",
     ),
+    "an enum member like a label": (
+        write_role("process { one: skip }", "enum E { one }\nfun at(p: R, e: E) = true")
+        + "\ninvariant i { R.1.at(one) }",
+        "D219",
+    ),
+    "a component's constant like its label": (
+        "component C { const one = 1; fun at(k: 0..1) = true; process { one: skip }\n"
+        "invariant i { self.at(one) } }\nrole R { use c: C }",
+        "D219",
+    ),
+    "a function of a set like that of its only node": (
+        write_role("fun size() = n", "fun size<T>(s: set<T>) = s.len")
+        + "\ninvariant i { R.size() <= 1 }",
+        "D219",
+    ),
+    "a function like that of another role": (
+        "role A { fun ok(p: B) = false; invariant i { forall p in B: p.ok() } }\n"
+        "role B[2] { fun ok() = true }",
+        "D219",
+    ),
+    "an action in a default": (
+        write_role("action go { n := 1 }; invariant i { f() }", "fun f(b: bool = enabled(go)) = b"),
+        "D220",
+    ),
+    "an action like `expect`": (
+        "var x: bool\naction expect(b in bool) { x := b }\nscenario s impossible { expect(false) }",
+        "D219",
+    ),
+    "an instance like a variable of another block": (
+        "component D { shared var full: bool }\n"
+        "component C<A, B> { role A { var box: bool }; role B { use box: D } }\n"
+        "role R { use c: C<R, S> }\nrole S { use c: C<R, S> }",
+        "D202",
+    ),
+    "an instance like a field": (
+        write_role("use c: C", "component C { var k: bool }")
+        + "\nrecord In { k: bool }\nrecord Out { c: In }\nvar r: Out\ninvariant i { r.c.k }",
+        "D219",
+    ),
+    "an instance like a field before a method": (
+        write_role("use c: C", "component C { shared fun reverse<T>(x: T) = [0] }")
+        + "\nrecord Out { c: seq<0..1> }\nvar r: Out\ninvariant i { r.c.reverse() == [0] }",
+        "D219",
+    ),
+    "a variable like a component's `index`": (
+        "component C<T> { invariant i { forall p in T: p.index == 0 } }\n"
+        "role R[2] { var index: 0..1; use c: C<R> }",
+        "D219",
+    ),
+    "a thread's number like `majority`": (
+        write_role("process majority[2] { receive majority of M { n := 1 } }"),
+        "D219",
+    ),
+    "a labelled local like `Node`": (
+        write_role("process { one: let Node = {self}; n := count(p for p in Node) }"),
+        "D219",
+    ),
     "a message like a hook": (write_role("on crash { n := 1 }", "message crash"), "D219"),
     "a message like a timeout": (
         write_role("process { receive { timeout { n := 1 } } }", "message timeout"),
@@ -411,6 +468,48 @@ NAMESAKES = {
 def test_no_use_reaches_a_namesake_silently(spec, name):
     text, code = NAMESAKES[name]
     assert {error.code for error in list_errors(spec, text)} == {code}
+
+
+#: Specs that violate `stays`, although one of their names has a namesake.
+KEPT_MEANINGS = {
+    "the field of a variant `at`": """enum Place { nowhere, at(v: 0..1) }
+        proc go() { let x = 1; self.place := Place.at(x) }
+        role R { var x: 0..1; var place: Place; action a { go() } }
+        invariant stays { R.place != Place.at(1) }""",
+    "the argument of a function `finished`": """
+        proc go() { let x = 1; self.bad := self.finished(x) }
+        role R { var x: 0..1; var bad: bool; fun finished(v: 0..1) = v == 1; action a { go() } }
+        invariant stays { not R.bad }""",
+    "the function of another block": """component C<A, B> {
+          role A { var b: bool; proc max() { b := true }; action t { max() } }
+          role B { var n: 0..2; fun max(x: 0..1, y: 0..1) = x + y; action u { n := max(1, 1) } } }
+        use c: C<P, Q>
+        role P { }
+        role Q { }
+        invariant stays { Q.c.n < 2 }""",
+    "a variable like a type parameter": """fun can<n>(x: 0..n) = enabled(R.a(2))
+        role R { var n: 0..2 = 2; var z: 0..1; action a(i in 0..n) { z := 1 } }
+        invariant stays { not can(R.z) }""",
+    "a record like `partial_map`": """record partial_map<K, V> { key: K, value: V }
+        message Ping
+        role A { var m: partial_map<message, bool>; on start { send m.key to B } }
+        role B { var got: bool; on Ping { got := true } }
+        role C { action a when B.len == 0 { send Ping to B } }
+        invariant stays { not B.got }""",
+    "the function of an only node": """fun size(b: bool) = 0
+        role R { var n: 0..1; fun size() = n; action a { n := 1 } }
+        invariant stays { R.size() == 0 }""",
+    "a component's `index` of its own node": """
+        component C { invariant own { self.index < 2 } }
+        role R[2] { var index: 0..2; use c: C; action a { index := 2 } }
+        invariant stays { R.1.index == 0 }""",
+}
+
+
+@pytest.mark.parametrize("name", KEPT_MEANINGS)
+def test_a_use_keeps_its_meaning_beside_a_namesake(checked, name):
+    verdicts = words(checked(KEPT_MEANINGS[name]))
+    assert [found for found in verdicts if verdicts[found] == "violated"] == ["stays"]
 
 
 def test_a_built_in_function_stays_where_its_namesake_cannot_be_meant(checked):

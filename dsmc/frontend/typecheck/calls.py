@@ -25,7 +25,7 @@ from dsmc.frontend.typecheck import (
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_function, written
-from dsmc.frontend.typecheck.expansion.markers import MemberName, RestrictedName
+from dsmc.frontend.typecheck.expansion.markers import MemberName, MemberOfInstance, RestrictedName
 from dsmc.frontend.typecheck.scope import Env, Fields, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
@@ -301,16 +301,19 @@ def match_arguments(
 def _method(scope: Scope, of: ast.Expr, ident: ast.Ident, e: ast.Call, env: Env) -> x.Expr:
     name = ir_names.written(ident.text)
     is_free = bool(functions.candidates(scope, ident, env))
-    if is_free and not any(ident.text in own for own in scope.role_members.values()):
+    is_of_role = any(ident.text in own for own in scope.role_members.values())
+    if is_free and not (is_of_role or isinstance(ident, MemberOfInstance)):
         return functions.call(scope, ident, (of, *e.arguments), env, e.span)
-    receiver = expressions.infer(scope, of, env)
-    receiver = receiver if is_free else as_only_node(receiver)
-    if isinstance(receiver.type, t.Unknown):
+    value = expressions.infer(scope, of, env)
+    receiver = as_only_node(value)
+    if isinstance(value.type, t.Unknown):
+        return POISON
+    if members.report_field_like_instance(scope, value.type, ident):
         return POISON
     if functions.has(scope, receiver.type, ident.text, len(e.arguments)):
         if not members.may_read(scope, receiver, ident, env):
             return POISON
-        functions.check_method_of_node(scope, receiver, ident, e, env)
+        functions.check_method_of_node(scope, value, ident, e, env)
         return functions.of_node(scope, receiver, ident.text, e.arguments, env, e.span)
     if isinstance(ident, MemberName) and not _is_member(scope, name, env):
         return _refuse_member(scope, ident, env)

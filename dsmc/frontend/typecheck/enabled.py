@@ -104,7 +104,7 @@ def _build_test(
 
     It is `exists choice in PLACEHOLDER: …`, where a choice is a tuple of the node and the parameters.
     """
-    with scope.unit():
+    with scope.unit(), scope.with_generics({}):
         inside = roles.role_env(role) if role else Env({}, Mode.CODE)
         params, _ = roles.parameters(scope, action.binders, inside)
 

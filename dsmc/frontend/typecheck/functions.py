@@ -12,7 +12,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, types
-from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.expansion.markers import RestrictedName
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS
 from dsmc.frontend.typecheck.scope import (
@@ -178,21 +178,28 @@ def report_capture(scope: Scope, name: Span, use: Span) -> None:
 
 
 def check_method_of_node(
-    scope: Scope, node: x.Expr, ident: ast.Ident, call: ast.Call, env: Env
+    scope: Scope, receiver: x.Expr, ident: ast.Ident, call: ast.Call, env: Env
 ) -> None:
-    """Report `p.f(x)` if it fits the function of the node's role, and also a built-in or top-level one."""
+    """Report `p.f(x)` if it fits the function of the node's role, and also another one that is visible.
+
+    The name of a role with one node is both that node and a set, so it may fit in either way.
+    """
     from dsmc.frontend.typecheck.calls import positional
 
+    node = as_only_node(receiver)
     assert isinstance(node.type, t.Role)
     own = candidates(scope, ast.Ident(ident.text), replace(env, role=node.type))[0]
     if ident.text in _OF_NODES and is_unseen(scope, own.node.span, call.span):
         report_capture(scope, own.node.name.span, call.span)
 
-    rivals = [option for option in candidates(scope, ident, env) if not option.role]
+    rivals = [
+        option for option in candidates(scope, ident, env) if option.node.span != own.node.span
+    ]
     rivals = [option for option in rivals if not is_prelude(option.node.span.source)]
     if rivals:
         args = [expressions.infer(scope, e, env) for e in positional(scope, call.arguments)]
         fitting = _list_fitting(scope, rivals, [node, *args])
+        fitting = fitting or _list_fitting(scope, rivals, [receiver, *args])
         _check_unique(scope, [own, *(option for option, _ in fitting)], call.span)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dsmc.base.diagnostics import did_you_mean
+from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.elsewhere import written
-from dsmc.frontend.typecheck.expansion.markers import FieldOrVariable
+from dsmc.frontend.typecheck.expansion.markers import FieldOrVariable, MemberOfInstance
 from dsmc.frontend.typecheck.resolver.uses import OF_EVERY_NODE
 from dsmc.frontend.typecheck.scope import Corrected, Env, Mode, Scope
 from dsmc.frontend.typecheck.sharing import share
@@ -43,6 +43,8 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
         case t.Unknown():
             return POISON
         case t.Role() | t.NodeId():
+            if isinstance(e.name, FieldOrVariable) and e.name.namesakes:
+                _check_hidden_built_in(scope, of.type, e.name)
             name = e.name.variable if isinstance(e.name, FieldOrVariable) else e.name.text
             found = of_node(scope, of, ast.Ident(name).at(e.name.span), env)
             if found is not None:
@@ -53,6 +55,8 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
             of = partial_maps.list_keys(scope, of)
             if e.name.text == "keys":
                 return of.at(e.span)
+        case t.Record() if report_field_like_instance(scope, of.type, e.name):
+            return POISON
         case t.Record(_, fields):
             index = next((i for i, (n, _) in enumerate(fields) if n == e.name.text), None)
             if index is not None:
@@ -73,6 +77,31 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
         e.name.text, e.name.span, what, known, few=isinstance(of.type, t.Record), help=help
     )
     return POISON
+
+
+def _check_hidden_built_in(scope: Scope, of: t.Role | t.NodeId, name: FieldOrVariable) -> None:
+    """Report `p.index` or `p.finished` in a component that sees a role with such a variable."""
+    for role in (of,) if isinstance(of, t.Role) else of.roles:
+        variable = variables.of_role(scope, role, name.text)
+        if variable and variable.span in name.namesakes:
+            notes = (Note(variable.span, "declared here"),)
+            message = f"`{name.text}` is ambiguous"
+            label = f"it is built in, and also a variable of `{role.name}`"
+            help = "rename the variable"
+            scope.problems.add("D219", name.span, message, label=label, help=help, notes=notes)
+
+
+def report_field_like_instance(scope: Scope, of: Type, name: ast.Ident) -> bool:
+    """Report `r.c.x` if `c` is both an instance and a field of the record `r`. Return whether it is."""
+    if not (isinstance(name, MemberOfInstance) and isinstance(of, t.Record)):
+        return False
+    instance = name.instance
+    if instance not in dict(of.fields):
+        return False
+    label = f"it is a component instance, and also a field of `{of.name}`"
+    help = "rename the instance or the field"
+    scope.problems.add("D219", name.span, f"`{instance}` is ambiguous", label=label, help=help)
+    return True
 
 
 def _own_thread(scope: Scope, e: ast.Member, env: Env) -> x.Expr:
@@ -257,12 +286,6 @@ def at_label(
         scope.unknown(
             label.ident.text, label.span, f"label of `{node.type.name}`", labels, few=True
         )
-        return POISON
-    has_function = "at" in scope.functions_named or functions.has(scope, node.type, "at", 1)
-    if has_function and names.is_value(scope, label.ident.text, env):
-        message = f"`{label.span.text}` is ambiguous"
-        meanings = "it is a label, and also a value for the function `at`"
-        scope.problems.add("D219", label.span, message, label=meanings, help="rename the function")
         return POISON
     if not names.may_read_state(scope, env, label.ident.text, label.span):
         return POISON

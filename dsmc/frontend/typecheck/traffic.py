@@ -79,7 +79,8 @@ class Senders:
                 return set(self._kinds)
             if isinstance(node, ast.Variable) and node.start is None:
                 constructor = node.type.name if isinstance(node.type, ast.GenericType) else ""
-                if written(constructor) not in _EMPTY and self._holds_messages(node.type):
+                is_empty = written(constructor) in _EMPTY and constructor not in self._named
+                if not is_empty and self._holds_messages(node.type):
                     found.update(self._kinds[:1])
         return set(self._kinds) if "message" in found else found
 

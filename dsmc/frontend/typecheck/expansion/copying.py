@@ -13,6 +13,7 @@ from copy import copy
 from typing import Any
 
 from dsmc.base.frozen import Node, replace
+from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_clock_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.markers import (
@@ -20,6 +21,7 @@ from dsmc.frontend.typecheck.expansion.markers import (
     CaseName,
     FieldOrVariable,
     MemberName,
+    MemberOfInstance,
     RestrictedName,
 )
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
@@ -195,9 +197,12 @@ class Copier:
     def _pass_over_procedure(self, name: ast.Ident) -> RestrictedName | None:
         """Return the built-in function that an expression calls, if its namesake has no result to give."""
         reference = self.get_reference(name)
-        callee = reference.declarations[0].node if reference and reference.declarations else None
-        if not isinstance(callee, ast.Procedure) or callee.result:
+        if reference is None or not reference.names(ast.Procedure):
             return None
+        # Each `role` block of a component may have its own.
+        for callee in reference.declarations[0].home.find_own(name.text, CALLED):
+            if not isinstance(callee.node, PROCEDURES) or callee.node.result:
+                return None
         of_clocks = Reference(self.resolution.clocks.find(name.text, ast.Function))
         if of_clocks.declarations or (Form.FUNCTION, name.text) in WRITTEN:
             return _restrict(name, of_clocks, has_suffix=True)
@@ -219,7 +224,7 @@ class Copier:
             text = self._spell(".".join(words), qualified)
             first = strip_members(e, len(qualified.instances))
             if isinstance(first, ast.Member):  # as in `p.db.rows`
-                name = ast.Ident(text).at(first.name.span.to(e.span))
+                name: ast.Ident = MemberOfInstance(text, words[0]).at(first.name.span.to(e.span))
                 return replace(e, of=self.copy(first.of), name=name)
             return ast.Name(ast.Ident(text).at(e.span)).at(e.span)
 
@@ -251,11 +256,19 @@ class Copier:
             field = text if isinstance(e.of, ast.OwnNode) else name.text
             return FieldOrVariable(field, text).at(name.span)
         if text in OF_EVERY_NODE:
-            return FieldOrVariable(text, numbered(text, 1)).at(name.span)
+            namesakes = frozenset() if isinstance(e.of, ast.OwnNode) else self._locate_members(text)
+            return FieldOrVariable(text, numbered(text, 1), namesakes).at(name.span)
         if text == written(THREAD):
             return replace(name, text=THREAD)
         is_taken = text != "up" and self._list_foreign(text)
         return replace(name, text=numbered(text, 1)) if is_taken else name
+
+    def _locate_members(self, text: str) -> frozenset[Span]:
+        """Return the places of the roles' members of a name, in the files that the component sees."""
+        assert self.instance is not None
+        files = self.instance.members.files or ()
+        places = (member.place for member in self.resolution.members.get(text, ()))
+        return frozenset(place for place in places if place.source in files)
 
     def _copy_path(self, path: ast.Path | ast.Dotted) -> Node:
         """Join the words of `Client.1.rpc.resend` into the role, the number and the action."""

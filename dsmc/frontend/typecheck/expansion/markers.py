@@ -32,6 +32,14 @@ class FieldOrVariable(ast.Ident):
     """The `x` of `e.x` in a component: its `variable` if `e` is a node, and else a field."""
 
     variable: str
+    #: If `x` is built in, the places of the variables of that name in the roles that the component sees.
+    namesakes: frozenset[Span] = frozenset()
+
+
+class MemberOfInstance(ast.Ident):
+    """The `c.x` of `e.c.x`, where `c` names an `instance`. A record `e` may have a field of that name."""
+
+    instance: str
 
 
 class TransactionCall(ast.Call):

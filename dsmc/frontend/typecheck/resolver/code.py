@@ -20,6 +20,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     GENERIC,
     STATE,
     STEPS,
+    TYPES,
     Declaration,
     Namespace,
     Reference,
@@ -186,13 +187,16 @@ class CodeResolver(UseResolver):
             word = "majority"
         else:
             return
-        self._check_keyword(word, count.span, names, DATA | ast.Function)
+        self._check_keyword(word, count.span, names, DATA | ast.Function | ast.Process)
 
     def _check_keyword(self, word: str, place: Span, names: Namespace, kinds: Any) -> None:
         """Report a keyword that stands where a visible declaration of its name could stand too."""
         for namesake in names.find(word, kinds):
-            if not getattr(namesake.node, "parameters", ()):  # a call would have arguments
-                self.resolution.clashes.append(Clash(namesake, None, place))
+            if getattr(namesake.node, "parameters", ()):
+                continue  # a call would have arguments
+            if isinstance(namesake.node, ast.Process) and namesake.node.count is None:
+                continue  # the number of its only thread is 0, which is no size
+            self.resolution.clashes.append(Clash(namesake, None, place))
 
     def _visit_leads_to(
         self, trigger: ast.Expr, goal: ast.Expr, names: Namespace, region: Span
@@ -303,31 +307,60 @@ class CodeResolver(UseResolver):
     # ------------------------------------------------------------ references
 
     def _visit_call(self, call: ast.Call, names: Namespace) -> None:
+        """The argument of `at`, `enabled` and `finished` is no value, unless they are the spec's own."""
         match call.function, call.arguments:
-            case ast.Member(node, ast.Ident("at")), (label,) if self._is_label(label, names):
-                self.visit(node, names)
-                self._select_expression(label, names, ast.Labelled)
+            case ast.Member(of, ast.Ident("at") as at), (label,) if self._is_label(label, names):
+                if self.use_enum_member(self.use_value(of, names), at):
+                    self.visit(label, names)
+                else:
+                    self._select_expression(label, names, ast.Labelled)
+                    self._check_label(label, names)
                 return
         self.use_expression(call.function, names, CALLED)
 
         match call.function, call.arguments:
             case ast.Name(ast.Ident("enabled")), (step,) if not names.find("enabled", CALLED):
-                self._select_expression(getattr(step, "function", step), names, STEPS)
+                action = getattr(step, "function", step)
+                if names.find_enclosing(ast.Param):  # a default runs in a role that it does not see
+                    self.use_expression(action, names, STEPS)
+                else:
+                    self._select_expression(action, names, STEPS)
                 self._visit_all(getattr(step, "arguments", ()), names)
-            case ast.Member(_, ast.Ident("finished")), (process,) if not names.find(
-                "finished", ast.Function
+            case ast.Member(_, ast.Ident("finished")), (process,) if not self._may_call(
+                call.function, names
             ):
                 self._select_expression(process, names, ast.Process)
             case _:
                 self._visit_all(call.arguments, names)
 
+    def _may_call(self, method: ast.Member, names: Namespace) -> bool:
+        """Can a method that has been resolved mean a declaration, of any role or visible here?"""
+        references = self.resolution.references
+        resolved = references.get(id(method)) or references.get(id(method.name))
+        if resolved and resolved.declarations:
+            return True
+        return self._has_function(method.name.text, names)
+
+    def _has_function(self, name: str, names: Namespace) -> bool:
+        """Is a function of this name visible, or does any role have one?"""
+        namesakes = (*names.list_visible(name), *self.resolution.members.get(name, ()))
+        return any(isinstance(found.node, ast.Function) for found in namesakes)
+
     def _is_label(self, e: Node, names: Namespace) -> bool:
-        """Is it a bare name, or one that an instance qualifies?"""
-        while isinstance(e, ast.Member) and not isinstance(e.of, ast.Name):
-            e = e.of
-        if isinstance(e, ast.Member) and isinstance(e.of, ast.Name):
-            return bool(names.find(e.of.ident.text, ast.Use))
-        return isinstance(e, ast.Name)
+        """Is it a bare name, or one that only instances qualify?"""
+        words = _list_words(e)
+        instances, _ = self._follow_instances(words[:-1], names)
+        return len(instances) == len(words) - 1
+
+    def _check_label(self, label: Node, names: Namespace) -> None:
+        """Report the `x` of `p.at(x)` if it could also be the argument of a function `at`."""
+        *path, word = _list_words(label)
+        _, members = self._follow_instances(path, names)
+        find = members.find_own if members else names.find
+        labels = find(word.text, ast.Labelled)
+        values = find(word.text, DATA | CASES | TYPES | ast.Process)
+        if labels and values and self._has_function("at", names):
+            self.resolution.clashes.append(Clash(labels[0], values[0], label.span))
 
     def _select_expression(self, e: Node, names: Namespace, kinds: Any) -> None:
         if isinstance(e, ast.Name):
@@ -343,10 +376,8 @@ class CodeResolver(UseResolver):
                 self.note_selector(name, ast.Param)
             case ast.GenericType(name):
                 self.use_text(node, name, names, GENERIC)
-            case ast.Hook(event):
-                self._check_keyword(event, _get_head(node), names, ast.Message)
-            case ast.TimeoutArm(after=None):
-                self._check_keyword("timeout", _get_head(node), names, ast.Message)
+            case ast.Hook() | ast.TimeoutArm() | ast.Expects():
+                self._check_first_word(node, names)
             case ast.Emit(event):
                 self.use(event, names, ast.EventDeclaration)
             case ast.Sync(ast.Ident() as variable):
@@ -388,6 +419,16 @@ class CodeResolver(UseResolver):
             case ast.Path() | ast.Dotted():
                 self._use_steps(node, names, _PATH_HEADS)
         self._visit_all(rest, names)
+
+    def _check_first_word(self, node: Node, names: Namespace) -> None:
+        """Report a keyword that begins a construct where a message or an action could stand too."""
+        match node:
+            case ast.Hook(event):
+                self._check_keyword(event, _get_head(node), names, ast.Message)
+            case ast.TimeoutArm(after=None):
+                self._check_keyword("timeout", _get_head(node), names, ast.Message)
+            case ast.Expects():
+                self._check_keyword("expect", node.span, names, ast.Action)
 
     def _check_error(self, name: ast.Ident, names: Namespace) -> None:
         """No type tells an error of a component from a top-level one of the same name."""
@@ -435,6 +476,16 @@ class CodeResolver(UseResolver):
             self.resolution.references[id(rest[0])], _ = self.use_path(rest, names, STEPS)
         else:
             self.note_selector(rest[0], STEPS)
+
+
+def _list_words(e: Node) -> list[ast.Ident]:
+    """Return the words of a dotted name such as `c.inner.write`, and none for any other expression."""
+    match e:
+        case ast.Name(name):
+            return [name]
+        case ast.Member(of, name) if qualifiers := _list_words(of):
+            return [*qualifiers, name]
+    return []
 
 
 def _get_head(code: ast.Hook | ast.TimeoutArm) -> Span:

@@ -152,7 +152,8 @@ def clashes(new: Declaration, visible: Declaration) -> bool:
         case ast.Use(), ast.Use() if are_siblings:
             return False  # roles share an instance by its name
     are_in_blocks = isinstance(new.parent, ast.Side) and isinstance(visible.parent, ast.Side)
-    if are_in_blocks and new.parent is not visible.parent:
+    has_instance = isinstance(new.node, ast.Use) or isinstance(visible.node, ast.Use)
+    if are_in_blocks and new.parent is not visible.parent and not has_instance:
         return False  # the `role` blocks of a component go to different roles
     for kinds in _CONFUSABLE:
         if isinstance(new.node, kinds) and isinstance(visible.node, kinds):

@@ -190,12 +190,16 @@ class UseResolver(ABC):
                 return self._use_qualified(e, path, names, kinds)
 
         qualifier = self.use_value(e.of, names)
-        if qualifier.names(ast.Enum) and (variants := self._use_variant(qualifier, e.name)):
-            self.resolution.references[id(e.name)] = Reference(variants, qualifier.instances)
-            return Reference()
-        if not qualifier.names(ast.History):
+        if not (self.use_enum_member(qualifier, e.name) or qualifier.names(ast.History)):
             self._use_selector(e, names, kinds)
         return Reference()
+
+    def use_enum_member(self, qualifier: Reference, name: ast.Ident) -> bool:
+        """Resolve the word after a dot as a member of the enum before it. Return False if it is none."""
+        variants = self._use_variant(qualifier, name) if qualifier.names(ast.Enum) else ()
+        if variants:
+            self.resolution.references[id(name)] = Reference(variants, qualifier.instances)
+        return bool(variants)
 
     def _use_qualified(
         self, e: ast.Member, path: list[ast.Ident], names: Namespace, kinds: Any
@@ -233,7 +237,7 @@ class UseResolver(ABC):
                 meant = self._find_method(name.text, names, may_be_procedure=is_own and not own)
             self.note_selector(name, wanted, meant)
 
-        is_hidden_from_component = component and (is_own or self._is_built_in(name.text, component))
+        is_hidden_from_component = component and (is_own or name.text in OF_EVERY_NODE)
         if meant or kinds is CALLED or is_hidden_from_component:
             self.resolution.references[id(name)] = Reference(meant)
 
@@ -244,11 +248,6 @@ class UseResolver(ABC):
         members = self.resolution.members.get(name, ()) if may_be_procedure else ()
         procedures = tuple(member for member in members if isinstance(member.node, PROCEDURES))
         return procedures or names.find(name, ast.Function)
-
-    def _is_built_in(self, name: str, component: Namespace) -> bool:
-        """Is it a built-in member of nodes that no role hides in the files which a component sees?"""
-        files = {member.place.source for member in self.resolution.members.get(name, ())}
-        return name in OF_EVERY_NODE and files.isdisjoint(component.files or ())
 
     def _follow_instances(
         self, words: Sequence[ast.Ident], names: Namespace
