@@ -13,7 +13,7 @@ from dsmc.frontend.typecheck.scope import BUILT_IN
 from dsmc.ir.faults import FAULTS
 
 PATH = "editors/vscode/syntaxes/dsm.tmLanguage.json"
-_TYPES = ("bool", "set", "map", "partial_map", "option", "seq", "bag", *BUILT_IN)
+_TYPES = ("set", "map", "partial_map", "option", "seq", "bag", *BUILT_IN)
 #: A contextual keyword is a name if one of these follows it.
 _NOT_A_NAME = r"(?!\s*[-:=!<>+*.,)\[\]?])"
 
