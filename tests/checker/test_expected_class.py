@@ -11,8 +11,12 @@ from dsmc.checker.api import check
 from tests.support.common import ROOT
 
 STORE = (ROOT / "tests/data/laws/availability/any_replica.dsm").read_text()
-#: The constants that give the store each class.
-DESIGNS = {"AP": "", "CP": "const ACKS = 2", "neither": "const GIVES_UP = true"}
+#: The lines that give the store each class. A client that gives up does so without a partition too.
+DESIGNS = {
+    "AP": "",
+    "CP": "const ACKS = 2",
+    "neither": "const GIVES_UP = true; expect available violated",
+}
 #: The greeting always comes in time, unless a partition holds it up. Only then does the node read.
 READS_WHEN_CUT_OFF = """
 history x: register<0..1> = 0
