@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dsmc.backends.assertions import instrument_init
 from dsmc.backends.c.codegen.layout import Form, form
 from dsmc.backends.c.toolchain.tinycc import CompileError
+from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -19,6 +20,7 @@ class UnrepresentableError(CompileError):
     """A system has values that generated C cannot hold."""
 
 
+@cache_on_node  # the choice of an engine, the costs and the generator all ask
 def find_obstacle(system: System) -> str:
     """Return why generated C cannot compute with every value of a system, or nothing if it can."""
     if any(form(of) is Form.BOX for of in _list_event_types(system)):
