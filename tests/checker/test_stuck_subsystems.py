@@ -42,10 +42,8 @@ never stuck low { forall node in Worker: node.n < 400 }
 """
 SAGA = (ROOT / "tests/data/retries/saga.dsm").read_text().split("eventually ends")[0]
 UNDO = "  on Undo(x) from o {\n"
-BROKEN_SAGAS = {
-    "a refund is refused": SAGA.replace(UNDO, UNDO + "    if x == reserve { return }\n"),
-    "a repeat gets no reply": SAGA.replace(UNDO, UNDO + "    if status[o] == closed { return }\n"),
-}
+REFUND_IS_REFUSED = SAGA.replace(UNDO, UNDO + "    if x == reserve { return }\n")
+REPEAT_GETS_NO_REPLY = SAGA.replace(UNDO, UNDO + "    if status[o] == closed { return }\n")
 
 
 @pytest.fixture
@@ -110,8 +108,14 @@ def test_many_correct_sagas_are_proved_one_at_a_time(run, is_strict):
     assert list_methods(report)[-1] == "state graph of one subsystem"
 
 
-@pytest.mark.not_in_ci("a repeat gets no reply")
-@pytest.mark.parametrize("name", BROKEN_SAGAS)
-def test_many_broken_sagas_are_reported(run, name):
-    report = run(BROKEN_SAGAS[name], "ORDERS=5")
+def test_many_broken_sagas_are_reported(run):
+    report = run(REFUND_IS_REFUSED, "ORDERS=5")
     assert report.result("all_or_compensated_at_rest").word == "violated"
+
+
+@pytest.mark.not_in_ci("unknown")
+@pytest.mark.parametrize(("orders", "word"), [(1, "violated"), (5, "unknown")])
+def test_a_stuck_saga_never_holds_even_if_the_whole_graph_is_too_large(run, orders, word):
+    report = run(REPEAT_GETS_NO_REPLY, f"ORDERS={orders}", limits=Limits(states=200_000))
+    assert report.result("all_or_compensated").word == "holds"
+    assert report.result("all_or_compensated_at_rest").word == word
