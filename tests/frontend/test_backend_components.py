@@ -83,6 +83,18 @@ def test_misuse_is_reported_at_the_line_of_the_call(checked):
     assert "needs the last transaction to commit" in str(report.result("assert_line_6").trace)
 
 
+@pytest.mark.parametrize("constant", ["CANCELLATIONS", "TIMEOUT"])
+def test_a_call_that_the_constants_rule_out_is_explained_by_its_message(checked, constant):
+    report = checked(f"""import "std/rpc.dsm"
+    use api: RemoteCall<Client, Server, bool, bool> {{ const {constant} = 1 }}
+    role Server {{ on api.serve(_, _) {{ return true }} }}
+    role Client {{ process {{ api.call_and_wait(Server, true) }} }}""")
+    result = report.result("assert_line_4")
+    assert result.word == "violated"
+    assert f"`{constant}`" in str(result.trace)
+    assert "`false`" not in str(result.trace)
+
+
 def test_traces_omit_the_conditions_and_temporaries_of_a_component(checked):
     text = """import "std/queue.dsm"
     use q: Queue<W, bool>

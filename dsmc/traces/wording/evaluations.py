@@ -191,7 +191,8 @@ def _add_failure(
         return replace(
             trace, reasons=tuple(clauses), witness=Witness(_join(clauses), "", len(clauses))
         )
-    if code := write_span(conditions[0].span):
+    code = write_span(conditions[0].span)
+    if code and code != "false":  # `assert false` has no reason but its message
         witness = Witness(fill("{} is false in {}", quote(code), StepRef(trace.length)))
         return replace(trace, witness=witness)
     return trace
