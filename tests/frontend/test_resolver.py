@@ -161,6 +161,28 @@ def test_a_variable_that_hides_an_enum_member_is_no_second_error(spec):
     assert [error.code for error in list_errors(spec, text)] == ["D203"]
 
 
+@pytest.mark.parametrize("head", ["on", "process { receive"])
+@pytest.mark.parametrize(
+    ("pattern", "body"),
+    [
+        ("Vote(term, v)", "best := max(w for w in votes)"),
+        ("Vote(term, v)", "best := if 1 in votes then (choose w in votes: true) else 0"),
+        ("Vote(term, _)", "if self in votes { best := 1 }"),
+    ],
+)
+def test_the_bag_of_a_quorum_with_a_shadowing_name_is_no_second_error(spec, head, pattern, body):
+    code = f"{head} quorum of {pattern} as votes {{ {body} }}" + "}" * head.count("{")
+    text = f"""message Vote(term: 0..1, value: 0..1)
+    role R[3] {{
+      var term: 0..1
+      var best: 0..1
+      on start {{ send Vote(0, 1) to self }}
+      {code}
+    }}"""
+    assert [error.code for error in list_errors(spec, text)] == ["D203"]
+    assert not list_errors(spec, text.replace("(term,", "(self.term,"))
+
+
 def test_the_uses_of_a_duplicate_are_no_further_errors(spec):
     members = "var last: M = M(0, 1)\naction unrelated { n := true }"
     text = write_role(members, "record M { a: 0..1, b: 0..1 }")

@@ -354,11 +354,19 @@ def quorum(
         wanted = x.Apply(Op.SUB, (wanted, x.number(1)), bounds).at(count.span)
     of = t.Bag(element.type, size)
     name = scope.fresh(bound.text if bound else "replies")
-    if bound is not None:
+    if bound is not None and _collects_broken_name(scope, found):
+        env = env.bind(bound.text, POISON)
+    elif bound is not None:
         env = env.bind(bound.text, x.Local(name, of))
         hint = f"`{bound.text}` holds no messages: {_describe_element(found)}"
         env = replace(env, quorum_bags=((of, hint), *env.quorum_bags))
     return Collected(wanted, found, element, name, of), replace(env, names=agreed | env.names)
+
+
+def _collects_broken_name(scope: Scope, found: Matched) -> bool:
+    """Return whether a collected name has an error. If it was meant to compare, the bag has another type."""
+    collected = (name for name, local in found.env.names.items() if local in found.bound)
+    return any(ir_names.unexpanded(name) in scope.forgiven for name in collected)
 
 
 def _describe_element(found: Matched) -> str:
