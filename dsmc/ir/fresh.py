@@ -8,7 +8,7 @@ from dsmc.base.caching import cached_property
 from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.ir.names import numbered
+from dsmc.ir.names import numbered, own, set_apart
 from dsmc.ir.protocol import Program, RoleCode
 
 
@@ -20,16 +20,23 @@ class Fresh:
         self._count = 0
 
     @cached_property
+    def _names(self) -> frozenset[str]:
+        return frozenset[str]().union(*map(local_names, self._code))
+
+    @cached_property
     def _taken(self) -> str:
         """The names in the code, one to a line, so that one search finds an ending."""
-        names = frozenset[str]().union(*map(local_names, self._code))
-        return "".join(f"{name}\n" for name in names)
+        return "".join(f"{name}\n" for name in self._names)
 
     def suffix(self, kind: str = "") -> str:
         """What makes of any name one that nothing else has."""
         self._count += 1
         suffix = numbered("", f"{kind}{self._count}")
         return self.suffix(kind) if f"{suffix}\n" in self._taken else suffix
+
+    def make_own(self, word: str, suffix: str = "") -> str:
+        """Return a new internal name, with the given or the next suffix."""
+        return set_apart(own(word + (suffix or self.suffix())), self._names)
 
     def apart(self, block: s.Block) -> s.Block:
         """Code that becomes a part of other code, with names that this does not have: what is put in the

@@ -3,6 +3,13 @@
 Whatever the tool makes up has a `~`, which no name of a spec can have: so neither captures the
 other's. A word of the tool's ends with it (`up~`); a number after it tells a name from others that
 were written alike (`x~2`, and `x~_2` where people are to see it). Traces show names without it.
+
+A user's local also gains such suffixes, from a namesake or from inlining: `x~2`, or `x~2~` in a hidden
+procedure. So a made-up local is safe in only these forms:
+
+1. `own(word)` of a fixed word, with any suffix *after* it;
+2. a name from `Scope.fresh` or from `Fresh`, which know the names of the code;
+3. any other name, once it has passed through `set_apart`.
 """
 
 from __future__ import annotations
@@ -33,6 +40,18 @@ def was_own(name: str) -> bool:
 def numbered(name: str, number: int | str) -> str:
     """One more name for what is written alike."""
     return f"{own(name)}{number}"
+
+
+def name_stand_in(name: str) -> str:
+    """Return an internal name that is written like a user's. `own(name)` could be a word of the tool."""
+    return own(f"{name}{_MARK}0")
+
+
+def set_apart(name: str, taken: Container[str]) -> str:
+    """Return a made-up local name, changed only if the code has it already. It stays written alike."""
+    while name in taken:
+        name = name_stand_in(name)
+    return name
 
 
 def prime_until_unused(name: str, taken: Container[str]) -> str:
@@ -76,6 +95,14 @@ def unexpanded(name: str) -> str:
 def make_identifier(name: str) -> str:
     """Return a name with `_` for each character that an identifier cannot have."""
     return re.sub(r"\W", "_", name)
+
+
+def escape_name(name: str) -> str:
+    """Return a name with a code for each character that an identifier cannot have. No two become equal.
+
+    An underscore is escaped only where it would look like the start of a code, as in `c_2e_f` for `c.f`.
+    """
+    return re.sub(r"\W|_(?=[2-7][0-9a-f][\W_])", lambda found: f"_{ord(found.group()):x}_", name)
 
 
 def legible(names: Iterable[str]) -> dict[str, str]:

@@ -3,7 +3,6 @@
 import pytest
 
 from dsmc import load
-from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import check
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
@@ -100,17 +99,9 @@ def test_a_role_gets_its_block_through_an_alias(spec):
     assert "aliased-role" in list_correction_names(job)
 
 
-MISPLACED = {
-    "an alias with parameters": "type Same<X> = X\nrole R { use i: Inner<Same<R>> }",
-}
-
-
-@pytest.mark.parametrize("name", MISPLACED)
-def test_a_role_that_cannot_get_its_block_is_an_error(spec, name):
-    path = spec(INNER + MISPLACED[name])
-    with pytest.raises(Mistakes) as raised:
-        check(*load(path))
-    assert [error.code for error in raised.value.diagnostics] == ["D217"]
+def test_a_role_gets_its_block_through_an_alias_with_parameters(spec):
+    (job,) = load(spec(f"{INNER}type Same<X> = X\nrole R {{ use i: Inner<Same<R>> }}"))
+    assert check(job).result("never_runs").word == "violated"
 
 
 @pytest.mark.parametrize(

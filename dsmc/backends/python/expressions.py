@@ -19,6 +19,7 @@ from dsmc.backends.codec import (
 from dsmc.backends.python.access import Access, Pool
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.names import escape_name
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions
 from dsmc.ir.types import Type
@@ -94,7 +95,7 @@ class Expressions(ABC):
 
     def function(self, name: str) -> str:
         """The Python name of a function of the spec."""
-        return "f_" + re.sub(r"\W", lambda m: f"_{ord(m.group()):x}_", name)
+        return f"f_{escape_name(name)}"
 
     def code(self, e: x.Expr, type: Type) -> str:
         """The code of an expression in a place of a fixed type (an integer's may be wider)."""

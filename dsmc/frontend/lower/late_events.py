@@ -238,7 +238,8 @@ class _Lowering:
             *rewrite_block(rewrite_block(requests.code, _remove_failures), check_event),
             *requests.clear(slot),
         )
-        return (s.Atomic(rename_locals(code, own(self._fresh.suffix()))),)
+        suffix = own(self._fresh.suffix("s"))  # unlike that of any hidden procedure
+        return (s.Atomic(rename_locals(code, suffix)),)
 
 
 def _make_tuple_type(values: tuple[x.Local, ...]) -> t.Tuple:

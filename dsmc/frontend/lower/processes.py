@@ -92,7 +92,9 @@ def _at_labels(program: Program, labels: dict[LabelTest, x.Expr]) -> Program:
         match e:
             case x.Apply(Op.GET, (x.Global(name, _, old), node)) if name in points:
                 there = x.before(points[name]) if old else points[name]
-                return replace(x.substitute(there, {SELF: expression(node)})).at(e.span)
+                node = expression(node)
+                there = x.avoid_names(there, x.free_names(node))
+                return replace(x.substitute(there, {SELF: node})).at(e.span)
             case _:
                 return x.map_children(expression, e)
 

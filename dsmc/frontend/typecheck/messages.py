@@ -199,6 +199,8 @@ def _sender(
         if isinstance(domain.type, t.Set):
             condition = _among(scope, raw, domain, written.span)
             value = convert(scope, raw, domain.type.of, written.span)
+    if name.text == "_":
+        return env, condition
     bound.append(value)
     return env.bind(name.text, value), condition
 

@@ -4,7 +4,8 @@ The resolver says which words are the uses of a declaration. If a new name captu
 some of its own, the system would change without an error.
 
 The new names are those of the spec, of the library and of the enum members in a spec that it refines, and
-all words that the language knows without a declaration but does not reserve.
+all words that the language knows without a declaration but does not reserve, and the stems of the names
+that dsmc makes up.
 
 The language itself gives some renamings a meaning, so they are left out. In a pattern, a capitalised name
 and a member of an enum compare, while other names bind, and `_` declares nothing. A spec may take the name
@@ -19,6 +20,7 @@ import re
 from collections import defaultdict
 
 from dsmc import Mistakes
+from dsmc.backends.c.codegen.pool import DEFINITION_STEMS
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.prelude.library import is_clock_library
 from dsmc.frontend.syntax import ast
@@ -29,6 +31,7 @@ from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.ops import WRITTEN
 from dsmc.search.native.checkpoint.systems import hash_system
+from tests.support.common import ROOT
 from tests.support.laws.law import AGREES, Law, confirm, differ
 from tests.support.laws.rewriting import join_assertions
 from tests.support.laws.subject import list_verdicts
@@ -39,6 +42,20 @@ _BUILT_IN = BUILT_IN_CALLS | {word for _, word in WRITTEN} | {"at", "finished", 
 _CONTEXTUAL = {"_", "Thread", "each", "handled", "sleep", "thread", "transaction", "up"}
 _RENAMED = ANY | STEPS | PROPERTIES | ast.Component | ast.EventDeclaration | ast.Labelled
 _RENAMINGS_PER_KIND = 4
+#: The ways in which the source of dsmc spells the stem of a name that it makes up.
+_MADE_UP = re.compile(
+    r'(?:own|numbered|fresh|\.name)\(f?["\']([a-z_]*[a-z])|f"([a-z]+)(?:\{[\w.]*suffix|_\{)'
+)
+
+
+@functools.cache
+def list_generated_stems():
+    """Return the stems of the names that dsmc makes up. They come from its source, so that none is missed."""
+    folders = ("frontend", "ir", "backends")
+    paths = (path for folder in folders for path in (ROOT / "dsmc" / folder).rglob("*.py"))
+    matches = (match for path in paths for match in _MADE_UP.findall(path.read_text("utf-8")))
+    stems = {called or formatted for called, formatted in matches} | DEFINITION_STEMS
+    return stems - reserved_words()
 
 
 @functools.cache
@@ -67,7 +84,7 @@ class Renamings:
         abstract = [node for file in refined for node in inside(file.file)]
         names = {declaration.name for declaration in every} | set(resolution.fields)
         names |= {node.name.text for node in abstract if isinstance(node, ast.Variant)}
-        names |= list_special_names()
+        names |= list_special_names() | list_generated_stems()
         self._paired = {node.text for node in abstract if isinstance(node, ast.Ident)}
         self._labels = {one.name for one in every if isinstance(one.node, ast.Labelled)}
         of_clocks = {one.name for one in every if is_clock_library(one.place.source)}
@@ -131,12 +148,17 @@ def compare_renamed(subject, text, detail):
 
 
 def rename_declarations(subject, rng):
-    """Draw equally from the words of the spec, the special names and the far more of the library."""
+    """Draw equally from the words of the spec, the special and generated names, and the library."""
     renamings = Renamings(subject.job)
     words = set(re.findall(r"\w+", subject.text))
     pairs_by_kind = defaultdict(list)
     for declaration, name in renamings.pairs:
-        kind = "own" if name in words else "special" if name in list_special_names() else "library"
+        if name in words:
+            kind = "own"
+        elif name in list_special_names():
+            kind = "special"
+        else:
+            kind = "generated" if name in list_generated_stems() else "library"
         pairs_by_kind[kind].append((declaration, name))
 
     for pairs in pairs_by_kind.values():

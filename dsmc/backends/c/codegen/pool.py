@@ -12,6 +12,23 @@ from dsmc.ir.types import Type, Value
 
 #: Codes of at most so many bits are looked up in a table; others are searched for.
 _TABLE = 10
+#: The words with which the definitions that a step can use are named, as in `places_3`.
+DEFINITION_STEMS = frozenset(
+    {
+        "all",
+        "box",
+        "cases",
+        "codes",
+        "counts",
+        "initially",
+        "parts",
+        "places",
+        "ranks",
+        "shape",
+        "shared",
+        "wide",
+    }
+)
 _ELEMENTS = {Form.WORD: "const u64", Form.WIDE: "const u64 *const", Form.BOX: "const box *const"}
 
 
@@ -27,6 +44,7 @@ class Pool:
 
     def _define(self, key: object, prefix: str, define: str) -> str:
         """The name of a definition; `NAME` stands for it in its text."""
+        assert prefix in DEFINITION_STEMS
         name = self._names[key] = f"{prefix}_{len(self._names)}"
         self.lines.append(define.replace("NAME", name))
         return name

@@ -5,16 +5,16 @@ A value is in a word, in several, or in a box, as its type has it (`layout.Form`
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from contextlib import contextmanager
 
 from dsmc.backends.c.codegen.access import Access, is_large, raised, signed, unsigned
 from dsmc.backends.c.codegen.layout import Form, form, words
-from dsmc.backends.c.codegen.pool import Pool, box_fields
+from dsmc.backends.c.codegen.pool import DEFINITION_STEMS, Pool, box_fields
 from dsmc.backends.c.codegen.writer import Writer
 from dsmc.backends.codec import encode, entry_shift, is_scalar, low, slots, tag_shift, width
 from dsmc.ir import types as t
+from dsmc.ir.names import escape_name, make_identifier
 from dsmc.ir.types import Type
 
 
@@ -31,7 +31,10 @@ class Registers:
 
     def bind(self, name: str) -> str:
         """A C name for a local name, from here on."""
-        self.locals[name] = self.w.name(re.sub(r"\W", "_", name))
+        stem = make_identifier(name)
+        if stem in DEFINITION_STEMS or name.startswith(("f_", "f.")):
+            stem = f"v_{stem}"  # with its number, it could hide a definition or a function
+        self.locals[name] = self.w.name(stem)
         return self.locals[name]
 
     def declare(self, name: str, type: Type, text: str) -> None:
@@ -66,7 +69,7 @@ class Registers:
 
     def function(self, name: str) -> str:
         """The C name of a function of the spec."""
-        return "f_" + re.sub(r"\W", lambda m: f"_{ord(m.group()):x}_", name)
+        return f"f_{escape_name(name)}"
 
     @contextmanager
     def scope(self) -> Iterator[None]:

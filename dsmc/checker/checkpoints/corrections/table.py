@@ -637,4 +637,25 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a declaration changed code that meant `Node`, `each` or a built-in function of its name",
         spellings.declares_built_in_name,
     ),
+    Correction(
+        "made-up-names",
+        "a local or the parameter of a callback was taken for a name that dsmc had made up",
+        spellings.declares_made_up_name,
+    ),
+    Correction(
+        "generated-namesakes",
+        "in the generated code, a local could hide a table, and one function could replace another",
+        spellings.collides_in_generated_code,
+        is_in_system=False,
+    ),
+    Correction(
+        "unnamed-sender",
+        "`from _` put the sender among the values that a quorum collects",
+        spellings.collects_unnamed_sender,
+    ),
+    Correction(
+        "missing-host",
+        "a role did not get an instance that named it by an alias, or that it named in a case or a type",
+        spellings.names_host_indirectly,
+    ),
 )

@@ -136,7 +136,7 @@ class _HandlerOutages:
 
     def _interrupt_others(self, busy: tuple[x.Expr, ...]) -> s.Block:
         """Code in which one or more nodes that are not `busy` each begin a step."""
-        names = [x.Local(own(f"busy{self._fresh.suffix()}"), node.type) for node in busy]
+        names = [x.Local(self._fresh.make_own("busy"), node.type) for node in busy]
         acting = as_node(self._program, me(self._role))
         is_free = conj(*(apply(Op.NE, acting, name) for name in names))
         cuts = [replace(cut, guard=conj(is_free, cut.guard)) for cut in self._cuts]

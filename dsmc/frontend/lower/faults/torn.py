@@ -55,7 +55,7 @@ class TornDisk(Disk):
     def _choose_page(self, of: t.Type) -> list[s.Pick]:
         """Return a choice for each key of the only page that may survive."""
         return [
-            s.Pick(own(f"survivor{self._fresh.suffix()}"), key, x.whole(key))
+            s.Pick(self._fresh.make_own("survivor"), key, x.whole(key))
             for key in t.list_key_types(of)
         ]
 

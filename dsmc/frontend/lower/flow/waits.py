@@ -6,13 +6,15 @@ have brought it to 0. So the wait is never too short, and in a punctual thread i
 
 from __future__ import annotations
 
+from collections.abc import Container
+
 from dsmc.frontend.conditions import Decider, decide_by_simplifying
 from dsmc.frontend.lower.build import caption
 from dsmc.frontend.lower.flow.graph import Edge
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import numbered, own
+from dsmc.ir.names import numbered, set_apart
 from dsmc.ir.simplify import simplify
 from dsmc.ir.system import Construct
 
@@ -33,19 +35,22 @@ def has_duration(block: s.Block) -> bool:
     return any(is_timed(arm) and not is_switched_off(arm, decide_by_simplifying) for arm in arms)
 
 
-def list_timers(statement: s.Receive, decide: Decider) -> dict[int, tuple[x.Local, x.Expr]]:
+def list_timers(
+    statement: s.Receive, decide: Decider, taken: Container[str] = ()
+) -> dict[int, tuple[x.Local, x.Expr]]:
     """Return the timer and the duration of each timed arm, by position.
 
-    A thread waits in one statement at a time, so statements share the timers of one type.
+    A thread waits in one statement at a time, so statements share the timers of one type. No timer has one
+    of the `taken` names.
     """
     timers: dict[int, tuple[x.Local, x.Expr]] = {}
     for position, arm in enumerate(statement.arms):
         if isinstance(arm, s.Arm) and arm.after is not None and not is_switched_off(arm, decide):
-            timers[position] = _build_timer(len(timers), arm.after)
+            timers[position] = _build_timer(len(timers), arm.after, taken)
     return timers
 
 
-def _build_timer(number: int, duration: x.Expr) -> tuple[x.Local, x.Expr]:
+def _build_timer(number: int, duration: x.Expr, taken: Container[str]) -> tuple[x.Local, x.Expr]:
     """Return a timer that is just large enough for a duration, and the value that starts it."""
     assert isinstance(duration.type, t.Int)
     simplified = simplify(duration)
@@ -54,7 +59,8 @@ def _build_timer(number: int, duration: x.Expr) -> tuple[x.Local, x.Expr]:
     ticks = t.Int(0, max(longest, 0))
     if duration.type.low < 0:  # a negative duration is a range error
         duration = x.Convert(duration, ticks).at(duration.span)
-    return x.Local(numbered(f"{own('timer')}{number}", ticks.high), ticks), duration
+    name = numbered(numbered("timer", number), ticks.high)
+    return x.Local(set_apart(name, taken), ticks), duration
 
 
 def build_start(statement: s.Receive, waiting: int, decide: Decider) -> Edge:

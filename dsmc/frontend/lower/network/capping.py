@@ -258,7 +258,7 @@ class _Capper:
         return exists(offset, x.whole(offset.type), condition(offset))
 
     def _make_local(self, word: str, of: t.Type) -> x.Local:
-        return x.Local(own(f"{word}{self._fresh.suffix()}"), of)
+        return x.Local(self._fresh.make_own(word), of)
 
 
 def _take(removal: s.Assign, is_full: x.Expr, accounting: _Accounting) -> s.Statement:

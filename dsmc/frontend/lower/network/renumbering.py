@@ -19,7 +19,6 @@ from dsmc.ir import types as t
 from dsmc.ir.build import assign, conj, default, fields_of, read
 from dsmc.ir.channels import build_send
 from dsmc.ir.fresh import Fresh
-from dsmc.ir.names import own
 from dsmc.ir.protocol import HandledMessage, Program
 from dsmc.ir.system import Variable
 
@@ -55,7 +54,7 @@ def _renumber_bag(
     """Remove the call's messages and add them again one by one, so that they merge as sent ones do."""
     decl = program.message(bag.subject)
     record = record_of(decl)
-    message = x.Local(own(f"earlier{fresh.suffix()}"), record)
+    message = x.Local(fresh.make_own("earlier"), record)
     old = fields_of(message)
     new: tuple[x.Expr, ...] = (*old[:_NUMBER], default(old[_NUMBER].type), *old[_NUMBER + 1 :])
     belongs = _belongs_to_call(program, statement, old[client_field], old[_NUMBER])
@@ -71,7 +70,7 @@ def _renumber_bag(
     trace_mark = replace(before, args=(*before.args, new_content))
 
     add = build_send(s.Place(x.Global(bag.name, bag.type)), x.Make(record, new))
-    removed = x.Local(own(f"removed{fresh.suffix()}"), bag.type)
+    removed = x.Local(fresh.make_own("removed"), bag.type)
     return (
         s.Let(removed.name, select(belongs)),
         assign(bag, select(x.negation(belongs))),
@@ -87,7 +86,7 @@ def _renumber_threads(
     keys = []
     entry_type = handled.first_field.type
     while isinstance(entry_type, t.Map):
-        keys.append(x.Local(own(f"handler{fresh.suffix()}"), entry_type.key))
+        keys.append(x.Local(fresh.make_own("handler"), entry_type.key))
         entry_type = entry_type.value
 
     client = read(handled.sender, *keys)

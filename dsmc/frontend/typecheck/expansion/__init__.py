@@ -220,7 +220,7 @@ def _expand_items(
     """Yield the declarations of a spec, with those of its instances and with unique names."""
     resolution = tree.resolution
     copier = Copier(tree, resolution)
-    uses_by_role = assign_instances(items, tree)
+    uses_by_role = assign_instances(items, tree, roles.aliases)
     for item in items:
         match item:
             case ast.ImportFile() | ast.Component() | ast.Model() | ast.Use():
@@ -251,10 +251,10 @@ def _name_properties(items: list[Any]) -> list[Any]:
     """Put the role before the name of each property that an instance brings into several roles."""
     members = (member for item in items if isinstance(item, ast.Role) for member in item.members)
     properties = (member for member in members if isinstance(member, ast.Formula))
-    copies = Counter((prop.name.text, prop.span) for prop in properties)
+    copies = Counter(prop.name.text for prop in properties if "." in prop.name.text)
 
     def rename(role: ast.Role, member: ast.RoleMember) -> ast.RoleMember:
-        if not isinstance(member, ast.Formula) or copies[member.name.text, member.span] == 1:
+        if not isinstance(member, ast.Formula) or copies[member.name.text] < 2:
             return member
         name = replace(member.name, text=f"{role.name.text}.{member.name.text}")
         return replace(member, name=name)

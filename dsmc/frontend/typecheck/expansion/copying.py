@@ -223,7 +223,12 @@ class Copier:
             words = (*(instance.name for instance in qualified.instances), e.name.text)
             text = self._spell(".".join(words), qualified)
             first = strip_members(e, len(qualified.instances))
-            if isinstance(first, ast.Member):  # as in `p.db.rows`
+            is_own_procedure = (
+                isinstance(first, ast.Member)
+                and isinstance(first.of, ast.OwnNode)
+                and qualified.names(PROCEDURES)
+            )
+            if isinstance(first, ast.Member) and not is_own_procedure:  # as in `p.db.rows`
                 name: ast.Ident = MemberOfInstance(text, words[0]).at(first.name.span.to(e.span))
                 return replace(e, of=self.copy(first.of), name=name)
             return ast.Name(ast.Ident(text).at(e.span)).at(e.span)

@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree
-from dsmc.frontend.typecheck.resolver.namespaces import Namespace
 from dsmc.frontend.typecheck.traffic import inside
 
 
-def assign_instances(items: Sequence[Node], tree: InstanceTree) -> dict[str, list[ast.Use]]:
+def assign_instances(
+    items: Sequence[Node], tree: InstanceTree, aliases: TypeAliases
+) -> dict[str, list[ast.Use]]:
     """Return the top-level instances of each role.
 
     A role gets those that it is passed to, or that it names, also in its components. All roles get one
@@ -26,10 +28,11 @@ def assign_instances(items: Sequence[Node], tree: InstanceTree) -> dict[str, lis
     in_procedures = _list_named((item for item in items if isinstance(item, ast.Procedure)), tree)
     roles = [item for item in items if isinstance(item, ast.Role)]
     names_by_role = {role.name.text: _list_named([role], tree) | in_procedures for role in roles}
-    for use in uses:
-        for argument in _list_arguments(use, tree.resolution.top):
+    for instance in (tree.roots[use.name.text] for use in uses if use.name.text in tree.roots):
+        for parameter in instance.component.type_parameters:
+            argument = aliases.follow(instance, parameter)
             if argument in names_by_role:
-                names_by_role[argument].add(use.name.text)
+                names_by_role[argument].add(instance.name)
 
     unneeded = {use.name.text for use in uses}
     for names in names_by_role.values():
@@ -38,18 +41,6 @@ def assign_instances(items: Sequence[Node], tree: InstanceTree) -> dict[str, lis
         needed = _add_needed(names | unneeded, tree)
         uses_by_role[role] = [use for use in uses if use.name.text in needed]
     return uses_by_role
-
-
-def _list_arguments(use: ast.Use, top: Namespace) -> Iterator[str]:
-    """Yield the type arguments of an instance as text, following type aliases."""
-    for argument in use.arguments:
-        name = argument.span.text
-        seen: set[str] = set()
-        while name not in seen and (aliases := top.find(name, ast.TypeAlias_)):
-            assert isinstance(aliases[0].node, ast.TypeAlias_)
-            seen.add(name)
-            name = aliases[0].node.type.span.text
-        yield name
 
 
 def _add_needed(names: set[str], tree: InstanceTree) -> set[str]:
@@ -69,11 +60,11 @@ def _add_needed(names: set[str], tree: InstanceTree) -> set[str]:
 
 
 def _list_named(code: Iterable[Node], tree: InstanceTree) -> set[str]:
-    """Return the instances outside components that some code names, except in a case or a generic type."""
+    """Return the instances outside components that some code names."""
     named = set()
     for node in (node for part in code for node in inside(part)):
         reference = tree.resolution.references.get(id(node))
-        if reference is None or isinstance(node, ast.NamePattern | ast.GenericType):
+        if reference is None:
             continue
         for first in (*reference.instances, *reference.declarations)[:1]:
             if isinstance(first.node, ast.Use) and first.home is tree.resolution.top:

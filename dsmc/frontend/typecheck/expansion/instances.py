@@ -10,23 +10,20 @@ from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
-from dsmc.frontend.typecheck.resolver.namespaces import Namespace
+from dsmc.frontend.typecheck.resolver.namespaces import STEPS, Namespace
 from dsmc.frontend.typecheck.traffic import inside
-from dsmc.ir import names as ir_names
-from dsmc.ir.names import ON_START, numbered
+from dsmc.ir.names import ON_START, name_stand_in, numbered
 
 #: What a component declares once for all roles that use an instance.
 _GLOBAL = ast.Definition | ast.History | ast.Guarantee | ast.NoAnomaly | ast.Assumption
 _JOINT = ast.Const | ast.Variable | ast.Function
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
-_NAMED_TYPES = ast.TypeName | ast.GenericType
-#: The members that have no effect unless other code names them, which is an error if they are missing.
-_PASSIVE = ast.Variable | ast.Function | ast.Procedure
 _HANDLED = "handled"
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
@@ -55,8 +52,7 @@ class RoleExpander:
         self._copies: dict[tuple[UsedComponent, int, frozenset[str]], Node] = {}
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[UsedComponent, ast.Use] = {}
-        #: The instances that are declared outside the roles.
-        self._outside: set[UsedComponent] = set()
+        self.aliases = TypeAliases(tree, items)
         #: The roles that have got the `role` blocks of each type parameter, by its expanded name.
         self._placed: defaultdict[str, set[str]] = defaultdict(set)
         #: The name of the role that is being expanded, and its own members.
@@ -145,15 +141,12 @@ class RoleExpander:
 
         arguments = self.uses[inner].arguments
         for parameter, argument in zip(inner.component.type_parameters, arguments, strict=False):
-            if (
-                parameter in sides
-                and self._resolve_type(inner.prefix + parameter.text) not in roles
-            ):
+            if parameter in sides and self.aliases.follow(inner, parameter) not in roles:
                 return parameter.text, argument.span
         return None
 
     def check_placement(self) -> Iterator[IdleBlock]:
-        """Yield the `role` blocks that their argument has not got. Report those that it cannot get."""
+        """Yield the `role` blocks that their argument has not got."""
         roles = self._roles
         for inner, use in self.uses.items():
             sides = [side.role for side in inner.component.members if isinstance(side, ast.Side)]
@@ -162,7 +155,7 @@ class RoleExpander:
                 name = inner.prefix + parameter.text
                 if parameter not in sides:
                     continue
-                target = self._resolve_type(name)
+                target = self.aliases.follow(inner, parameter)
                 if target == "Node" and not inner.is_standard:
                     # A standard component is meant for only those of the nodes that use it.
                     left_out = sorted(roles - self._placed[name])
@@ -171,24 +164,7 @@ class RoleExpander:
                 if self._placed[name]:
                     continue
                 is_role = target in roles
-                is_out_of_reach = (
-                    inner in self._outside if is_role else self._may_alias_role(target)
-                )
-                is_meant = is_out_of_reach and _has_steps(inner.component, parameter)
-                if is_meant and not self._problems:
-                    message = f"`{argument.span.text}` cannot get the code of `{use.name.text}`"
-                    help = "pass a role by its own name"
-                    self._problems.add("D217", argument.span, message, help=help)
                 yield IdleBlock(use, target if is_role else argument.span.text, is_role)
-
-    def _may_alias_role(self, name: str) -> bool:
-        """Is it an alias that can stand for a role, unlike `type Maybe<T> = option<T>`?"""
-        aliases = self._list_aliases()
-        while alias := aliases.pop(name, None):  # removing each alias ends a cycle
-            if not isinstance(alias.type, ast.GenericType):
-                return True
-            name = alias.type.name
-        return False
 
     def _instantiate(
         self, use: ast.Use, user: Copier, handlers: dict[str, ast.Handler]
@@ -224,7 +200,9 @@ class RoleExpander:
             yield replace(procedure, is_callback=is_hidden)
 
         may_have_sync = "sync" in component.span.text
-        for member in _name_processes(code, inner, use.name.span):
+        neighbours = user.instance.members if user.instance else self._host_members
+        has_namesake = bool(neighbours.find_own(use.name.text, STEPS))
+        for member in _name_processes(code, inner, use.name.span, has_namesake=has_namesake):
             if is_hidden and member.span in own_spans and isinstance(member, _STEPS):
                 member = _relocate_step(member, callback_places, default=self.uses[inner].name.span)
             yield self._restrict_sync(member, buffered) if may_have_sync else member
@@ -259,9 +237,9 @@ class RoleExpander:
             self._problems.add("D216", use.component.span, message, help=help)
             return False
 
-        if use in self._common:
-            self._outside.add(inner)
         if first is expanded:
+            # Two `role` blocks may declare the instance, and only one of them be used.
+            self.aliases.set_arguments(inner, expanded.arguments)
             declarations = self._expand_globals(expanded, component, inner)
             self._check_hidden(inner, component)
             self._globals += self._set_constants(use, user, inner, declarations)
@@ -282,6 +260,12 @@ class RoleExpander:
                 self._problems.add(
                     "D212", name.span, f"`{inner.name}` has no constant `{name.text}`"
                 )
+            elif "." in name.text:
+                message = f"a `use` cannot set `{name.text}`, the constant of a nested instance"
+                help = (
+                    f"set `{qualified}` in a model, or pass on a constant of `{use.component.text}`"
+                )
+                self._problems.add("D212", name.span, message, help=help)
             elif qualified in values:
                 self._problems.add("D202", name.span, f"`{name.text}` is set more than once")
             elif const.value is None:
@@ -340,7 +324,7 @@ class RoleExpander:
             elif member.role not in component.type_parameters:
                 message = f"`{member.role.text}` is not a type parameter of `{component.name.text}`"
                 self._problems.add("D217", member.role.span, message)
-            elif self._resolve_type(inner.prefix + member.role.text) in (self._host, "Node"):
+            elif self.aliases.follow(inner, member.role) in (self._host, "Node"):
                 members += member.members
                 self._placed[inner.prefix + member.role.text].add(self._host)
 
@@ -350,37 +334,6 @@ class RoleExpander:
             help = f"pass the role as {' or '.join(sides)}"
             self._problems.add("D217", use.name.span, message, help=help)
         return members
-
-    def _resolve_type(self, name: str) -> str:
-        """Follow type parameters and aliases to the name of a role. Stop at an alias with parameters."""
-        aliases: dict[str, Node] = {
-            text: alias.type for text, alias in self._list_aliases().items() if not alias.parameters
-        }
-        for inner, use in self.uses.items():
-            parameters = inner.component.type_parameters
-            for parameter, argument in zip(parameters, use.arguments, strict=False):
-                aliases[inner.prefix + parameter.text] = argument
-
-        while True:
-            match aliases.pop(name, None):  # removing each alias ends a cycle
-                case ast.TypeName(target) | ast.Name(target):
-                    name = target.text
-                case ast.GenericType(generic):
-                    return generic
-                case _:
-                    return ir_names.written(name)  # `Node` has a suffix if it has a namesake
-
-    def _list_aliases(self) -> dict[str, ast.TypeAlias_]:
-        """Return the expanded aliases of the files and the instances so far that could stand for a role."""
-        places: list[tuple[UsedComponent | None, Iterable[Node]]] = [(None, self._items)]
-        places += ((inner, inner.component.members) for inner in self.uses)
-        aliases = {}
-        for inner, items in places:
-            declared = (item for item in items if isinstance(item, ast.TypeAlias_))
-            named = (item for item in declared if isinstance(item.type, _NAMED_TYPES))
-            for alias in map(Copier(self._tree, self._tree.resolution, inner).copy, named):
-                aliases[alias.name.text] = alias
-        return aliases
 
     def _define_callback(
         self, callback: ast.Callback, handler: ast.Handler | None, use: ast.Use, user: Copier
@@ -428,7 +381,7 @@ class RoleExpander:
         sides = (member for member in inner.component.members if isinstance(member, ast.Side))
         for side in sides:
             has_callback = any(member.span == callback.span for member in side.members)
-            if has_callback and self._resolve_type(inner.prefix + side.role.text) == self._host:
+            if has_callback and self.aliases.follow(inner, side.role) == self._host:
                 return inner.component.type_parameters.index(side.role)
         return None
 
@@ -440,13 +393,6 @@ class RoleExpander:
             self._problems.add("D507", node.span, "the component has no buffered variable")
         syncs = tuple(ast.Sync(name).at(node.span) for name in buffered)
         return syncs[0] if len(syncs) == 1 else ast.Atomic(ast.Block(syncs)).at(node.span)
-
-
-def _has_steps(component: ast.Component, parameter: ast.Ident) -> bool:
-    """Do the `role` blocks of a type parameter have anything that acts without being named by other code?"""
-    sides = (side for side in component.members if isinstance(side, ast.Side))
-    members = (member for side in sides if side.role == parameter for member in side.members)
-    return not all(isinstance(member, _PASSIVE) for member in members)
 
 
 def _takes_callback(handler: ast.Handler, copier: Copier) -> bool:
@@ -472,7 +418,7 @@ def _convert_handler(
     lets = []
     for parameter, pattern in zip(callback.parameters, user.copy(patterns), strict=True):
         if isinstance(pattern, ast.TuplePattern):
-            whole = ast.Ident(ir_names.own(parameter.name.span.text)).at(pattern.span)
+            whole = ast.Ident(name_stand_in(parameter.name.span.text)).at(pattern.span)
             lets.append(ast.Let(pattern.items, ast.Name(whole).at(pattern.span)).at(pattern.span))
             parameters.append(replace(parameter, name=whole))
         else:
@@ -491,14 +437,19 @@ def _convert_handler(
     return procedure.at(handler.span)
 
 
-def _name_processes(members: list[Any], inner: UsedComponent, span: Span) -> Iterator[Any]:
-    """Yield the members, with each unnamed process named after its instance: `rb`, `rb.2` and so on."""
+def _name_processes(
+    members: list[Any], inner: UsedComponent, span: Span, *, has_namesake: bool
+) -> Iterator[Any]:
+    """Yield the members, with each unnamed process named after its instance: `rb`, `rb.2` and so on.
+
+    The first is `rb.1` if an action or a timeout is called `rb`.
+    """
     instance = inner.name
     number = 0
     for member in members:
         if isinstance(member, ast.Process) and member.name is None:
             number += 1
-            text = instance if number == 1 else f"{instance}.{number}"
+            text = instance if number == 1 and not has_namesake else f"{instance}.{number}"
             member = replace(member, name=ast.Ident(text).at(span))
         yield member
 

@@ -21,6 +21,8 @@ class UsedComponent:
     """An instance of a component. Its `name` is qualified by those around it, as in `news.inner`."""
 
     name: str
+    #: The first `use` of this name, as it is written.
+    use: ast.Use
     component: ast.Component
     members: Namespace
     #: The instances inside it, by their own names.
@@ -90,7 +92,7 @@ class InstanceTree:
                 continue
 
             budget.spend(1 + len(members.table))
-            instance = UsedComponent(prefix + use.name.text, component, members)
+            instance = UsedComponent(prefix + use.name.text, use, component, members)
             self._join(use, instance, instances)
             instances[use.name.text] = instance
             for member in members.list_own(Node):
@@ -126,4 +128,6 @@ class InstanceTree:
 
 
 def _can_be_joint(member: Declaration) -> bool:
-    return isinstance(member.node, ast.Const) or isinstance(member.parent, ast.Shared)
+    if isinstance(member.node, ast.Variable):
+        return isinstance(member.parent, ast.Shared)
+    return isinstance(member.node, ast.Const)

@@ -28,7 +28,7 @@ from dsmc.ir.access import reads_state
 from dsmc.ir.faults import PAUSE, SLOW, STOPPING
 from dsmc.ir.flow import list_reached
 from dsmc.ir.fresh import code_of, list_blocks
-from dsmc.ir.names import written
+from dsmc.ir.names import escape_name, unexpanded, written
 from dsmc.ir.ops import WRITTEN
 from dsmc.ir.protocol import Program, Recorder
 from dsmc.ir.simplify import simplify_block
@@ -39,6 +39,14 @@ _OF_MEMBERS = ("deliver", "show", "apply")
 _CALLABLE = ast.Function | ast.Procedure
 _BUILT_IN = {word for _, word in WRITTEN} | {"get", "signed", "suspects"}
 _OF_CLOCKS = {"before", "concurrent", "merge", "tick"}
+#: The names that a process keeps for itself between its steps.
+_OF_PROCESSES = {"had", "locked", "rest", "said", "timer"}
+#: The made-up names that only the local of a hidden procedure could have too.
+_OF_PASSES = {"begun", "busy", "earlier", "handler", "removed", "slow", "survivor"}
+#: The names of the tool's own that the code of a callback can read.
+_OF_CALLBACKS = {"from", "host", "message", "place", "result", "thread", "to"}
+#: The tables of the generated C that a local array could stand in for without an error.
+_OF_TABLES = {"all", "codes", "places", "ranks", "wide"}
 _CONSTANTS_AND_TYPES = ast.Const | ast.Enum | ast.Symbols | ast.Record | ast.TypeAlias_ | ast.Role
 
 
@@ -210,12 +218,80 @@ def declares_built_in_name(job: Job, _: System) -> bool:
         if found.name == "Node" or (found.name == "each" and is_in_component):
             return True
 
-    nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+    nodes = _list_own_nodes(job)
     statements = {id(node.call) for node in nodes if isinstance(node, ast.CallStatement)}
     calls = (node for node in nodes if isinstance(node, ast.Call) and id(node) not in statements)
     callees = {call.function for call in calls}
     procedures = (node for node in nodes if isinstance(node, ast.Procedure))
     return any(ast.Name(found.name) in callees and not found.result for found in procedures)
+
+
+def declares_made_up_name(job: Job, system: System) -> bool:
+    """Return whether a local has the name of one that dsmc makes up for a construct of this spec."""
+    own = (found for found in _list_declarations(job) if not is_prelude(found.place.source))
+    local_names = {found.name for found in own if found.is_local}
+    controls = (variable for variable in system.variables if variable.storage is Storage.CONTROL)
+    kept = {unexpanded(variable.name).rstrip("0123456789") for variable in controls}
+    if local_names & kept & _OF_PROCESSES:
+        return True
+
+    nodes = _list_own_nodes(job)
+    if local_names & _OF_PASSES and any(isinstance(node, ast.Hide) for node in nodes):
+        return True
+
+    callbacks = (node for node in nodes if isinstance(node, ast.Callback))
+    parameters = {parameter.name.text for node in callbacks for parameter in node.parameters}
+    patterns = (node.pattern for node in nodes if isinstance(node, ast.Handler))
+    arguments = (argument for pattern in patterns for argument in pattern.arguments or ())
+    has_tuple = any(isinstance(argument, ast.TupleValue) for argument in arguments)
+    return has_tuple and bool(parameters & _OF_CALLBACKS)
+
+
+def collides_in_generated_code(job: Job, _: System) -> bool:
+    """Return whether a local is named like a table of the generated C, or a function like an escaped name."""
+    own = [found for found in _list_declarations(job) if not is_prelude(found.place.source)]
+    if any(found.is_local and found.name in _OF_TABLES for found in own):
+        return True
+    functions = (found.name for found in own if isinstance(found.node, ast.Function))
+    return any(escape_name(name) != name for name in functions)
+
+
+def collects_unnamed_sender(job: Job, _: System) -> bool:
+    """Return whether a quorum has `from _`, and a name for the values that it collects."""
+    nodes = _list_own_nodes(job)
+    quorums = (node for node in nodes if isinstance(node, ast.QuorumHandler | ast.Collect))
+    senders = (quorum.sender for quorum in quorums if quorum.bound)
+    return any(sender and sender.name == ast.Ident("_") for sender in senders)
+
+
+def names_host_indirectly(job: Job, _: System) -> bool:
+    """Return whether a role may get a top-level instance only by a spelling that earlier releases missed.
+
+    These are a qualified or generic alias as an argument, and the instance's name in a case or generic type.
+    """
+    items = [item for parsed in list_own_files(job) for item in parsed.file.items]
+    instances = _list_names(items, ast.Use)
+    aliases = {item.name.text: item for item in items if isinstance(item, ast.TypeAlias_)}
+    arguments = (of for item in items if isinstance(item, ast.Use) for of in item.arguments)
+    waiting: list[Node] = list(arguments)
+    while waiting:
+        argument = waiting.pop()
+        name = argument.name if isinstance(argument, ast.GenericType) else argument.span.text
+        alias = aliases.pop(name, None)  # removing each alias ends a cycle
+        if name.replace(".", "_").isidentifier() and "." in name:
+            return True
+        if alias and alias.parameters:
+            return True
+        if alias:
+            waiting.append(alias.type)
+
+    nodes = _list_own_nodes(job)
+    names = (node.name for node in nodes if isinstance(node, ast.NamePattern | ast.GenericType))
+    return any(name.partition(".")[0] in instances for name in names)
+
+
+def _list_own_nodes(job: Job) -> list[Node]:
+    return [node for parsed in list_own_files(job) for node in inside(parsed.file)]
 
 
 def _list_declarations(job: Job) -> set[Declaration]:
@@ -255,7 +331,7 @@ def may_capture_name(job: Job, _: System) -> bool:
 
     In earlier releases, a default, a constant or a type saw the type parameters of the code that used it.
     """
-    nodes = [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+    nodes = _list_own_nodes(job)
     if _selects_beyond_enum(nodes):
         return True
     parameters = {name.text for node in nodes for name in _list_type_parameters(node)}
