@@ -134,14 +134,14 @@ CORRECTED = {
     "0.13.0: a component's alias hides a role": Fault(
         f"{_DROPPED}a_role_gets_its_block_through_an_alias",
         Edit(
-            "frontend.typecheck.expansion.instances",
-            "(inner, inner.component.members) for",
-            "(inner, ()) for",
+            "frontend.typecheck.expansion.aliases",
+            "self._collect(instance.component.members,",
+            "self._collect((),",
         ),
     ),
     "0.13.0: a role that is passed to an instance lacks its code": Fault(
-        f"{_DROPPED}a_role_that_cannot_get_its_block_is_an_error[an alias with parameters]",
-        Edit("frontend.typecheck.expansion.instances", "if is_meant and", "if False and"),
+        f"{_DROPPED}a_role_gets_its_block_through_an_alias_with_parameters",
+        Edit("frontend.typecheck.expansion.aliases", "if name in current.arguments:", "if False:"),
     ),
     "0.13.0: the importer's overload replaces that of a clock": Fault(
         f"{_RESOLVER}a_component_does_not_see_the_importers_overload",
