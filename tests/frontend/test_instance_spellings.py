@@ -95,6 +95,13 @@ ACCEPTED = {
     invariant i { T.n < 2 }""",
 }
 REFUSED = {
+    "the joint `x` has another type": """component C<T> { joint x
+     shared var x: T
+     action go(v in T) { x := v } }
+    use a: C<0..2>
+    use b: C<0..1> with a
+    role R { action t when a.x == 2 { skip } }
+    invariant i { b.x < 2 }""",
     "cannot set `inner.N`": """component Inner { const N = 1
       var n: 0..3 = 0
       action inc when n < N { n += 1 } }

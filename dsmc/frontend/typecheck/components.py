@@ -1,18 +1,43 @@
-"""What component instances declare about their environment: fault handlers and assumptions."""
+"""What component instances declare about their environment: fault handlers, assumptions, joint members."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import constants, expressions, statements
+from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck import constants, expressions, statements, types
+from dsmc.frontend.typecheck.expansion import Expanded
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.scope import CONSTANT, Env, Mode, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir import types as t
 from dsmc.ir.names import name_component_fault
 from dsmc.ir.protocol import Fault
 from dsmc.ir.show import show
+
+
+def check_joint_types(scope: Scope, files: Iterable[Parsed]) -> None:
+    """Report a joint member whose type in a joined instance differs from that in the first."""
+    expanded = (parsed for parsed in files if isinstance(parsed, Expanded))
+    for joint in (joint for parsed in expanded for joint in parsed.joint_members):
+        name = joint.member.name
+        first = scope.declared.get(name.text)
+        if first is None or not isinstance(first.node, ast.Const | ast.Variable):
+            continue
+        expected, found = (_resolve_declared(scope, one) for one in (first.node, joint.member))
+        if expected and found and expected != found and not scope.problems:
+            message = f"the joint `{name.span.text}` has another type in `{joint.span.text}`"
+            label = f"it is `{t.show(found)}` here, but `{t.show(expected)}` in the first instance"
+            scope.problems.add("D543", joint.span, message, label=label)
+
+
+def _resolve_declared(scope: Scope, member: ast.Const | ast.Variable) -> t.Type | None:
+    with scope.checking_global(f"{member.name.text}.type"):
+        if isinstance(member, ast.Variable):
+            return types.of_variable(scope, member.type, member.start)
+        return types.resolve(scope, member.type) if member.type else None
 
 
 def check_fault_handlers(

@@ -88,6 +88,7 @@ def _check_spec(files: tuple[Parsed, ...], instance: Instance) -> Checked:
         return Checked(None, tuple(dict.fromkeys((*errors, *problems.sorted()))))
     try:
         program = check_items(scope, items, instance)
+        components.check_joint_types(scope, files)
         assumed = tuple(components.check_assumptions(scope, items))
     except RecursionError:
         where = items[0][0].span if items else NOWHERE

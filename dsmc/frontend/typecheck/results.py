@@ -12,7 +12,7 @@ from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
-from dsmc.ir.names import numbered, own
+from dsmc.ir.names import is_within, name_stand_in, numbered, own
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
@@ -90,7 +90,9 @@ class CallHoister:
 
         unique = scope.fresh(name)
         if (callee.is_hidden or callee.is_callback) and name == callee.name.text:
-            unique = own(unique)  # the user has not named this result, so it stays internal
+            # The user has not named this result, so it stays internal. `own("field.x")` is taken: it is
+            # the field `x` of the message that is being handled.
+            unique = name_stand_in(unique) if is_within(unique, "field") else own(unique)
         result = x.Local(unique, types.resolve(scope, callee.result))
         for statement in procedures.call(scope, callee.name, call.arguments, self.frame, node.span):
             assert isinstance(statement, s.CallProc)

@@ -23,6 +23,7 @@ from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.hosts import assign_instances
 from dsmc.frontend.typecheck.expansion.instances import IdleBlock, RoleExpander
 from dsmc.frontend.typecheck.expansion.intrinsics import copy_guarantee
+from dsmc.frontend.typecheck.expansion.markers import JointMember
 from dsmc.frontend.typecheck.expansion.networks import drop_unset_delays
 from dsmc.frontend.typecheck.expansion.threads import make_threads, restore_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
@@ -43,6 +44,7 @@ class Expanded(Parsed):
     #: The places of the instances of standard components that cannot call the user's code.
     closed: frozenset[Span] = frozenset()
     idle_blocks: tuple[IdleBlock, ...] = ()
+    joint_members: tuple[JointMember, ...] = ()
     #: See `InstanceTree.internals`.
     internals: dict[str, Span] = {}  # noqa: RUF012 - never changed
     #: See `Resolution.list_unseen_files`.
@@ -68,6 +70,7 @@ class _Common(Frozen):
     uses: tuple[ComponentUse, ...]
     closed: frozenset[Span]
     idle_blocks: tuple[IdleBlock, ...]
+    joint_members: tuple[JointMember, ...]
 
 
 _latest: deque[_Spec] = deque(maxlen=8)
@@ -109,6 +112,7 @@ def expand(
         uses=common.uses,
         closed=common.closed,
         idle_blocks=common.idle_blocks,
+        joint_members=common.joint_members,
         internals=tree.internals,
         unseen_files=tree.resolution.list_unseen_files(),
     )
@@ -147,7 +151,8 @@ def _expand_common(spec: _Spec) -> _Common:
     items = _name_properties(list(_expand_items(written, tree, roles)))
     uses = tuple(ComponentUse(used.component, use, used.prefix) for used, use in roles.uses.items())
     closed = frozenset(use.name.span for used, use in roles.uses.items() if _is_closed(used))
-    return _Common(tree, tuple(items), uses, closed, tuple(roles.check_placement()))
+    idle_blocks = tuple(roles.check_placement())
+    return _Common(tree, tuple(items), uses, closed, idle_blocks, tuple(roles.joint_members))
 
 
 def _is_closed(instance: UsedComponent) -> bool:

@@ -13,6 +13,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
+from dsmc.frontend.typecheck.expansion.markers import JointMember
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
 from dsmc.frontend.typecheck.resolver.namespaces import STEPS, Namespace
@@ -21,7 +22,7 @@ from dsmc.ir.names import ON_START, name_stand_in, numbered
 
 #: What a component declares once for all roles that use an instance.
 _GLOBAL = ast.Definition | ast.History | ast.Guarantee | ast.NoAnomaly | ast.Assumption
-_JOINT = ast.Const | ast.Variable | ast.Function
+_JOINT = ast.Const | ast.Variable
 #: The global declarations that record their instance.
 _OWNED = ast.Variable | ast.Message
 _HANDLED = "handled"
@@ -52,6 +53,7 @@ class RoleExpander:
         self._copies: dict[tuple[UsedComponent, int, frozenset[str]], Node] = {}
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[UsedComponent, ast.Use] = {}
+        self.joint_members: list[JointMember] = []
         self.aliases = TypeAliases(tree, items)
         #: The roles that have got the `role` blocks of each type parameter, by its expanded name.
         self._placed: defaultdict[str, set[str]] = defaultdict(set)
@@ -298,7 +300,10 @@ class RoleExpander:
         own = []
         for item in items:
             if isinstance(item, _JOINT) and not item.name.text.startswith(inner.prefix):
-                continue  # the first instance of a group declares its joint members
+                # The first instance of a group declares its joint members.
+                if not inner.is_standard:
+                    self.joint_members.append(JointMember(item).at(use.name.span))
+                continue
             own.append(replace(item, instance=inner.name) if isinstance(item, _OWNED) else item)
 
         return mark_thread_counts(own, component, inner.name)

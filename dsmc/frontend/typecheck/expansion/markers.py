@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 
@@ -40,6 +41,12 @@ class MemberOfInstance(ast.Ident):
     """The `c.x` of `e.c.x`, where `c` names an `instance`. A record `e` may have a field of that name."""
 
     instance: str
+
+
+class JointMember(Node):
+    """The `member` of a joined instance that another's replaces. It has the name of that other one."""
+
+    member: ast.Const | ast.Variable
 
 
 class TransactionCall(ast.Call):
