@@ -48,7 +48,7 @@ def name_stand_in(name: str) -> str:
 
 
 def set_apart(name: str, taken: Container[str]) -> str:
-    """Return a made-up local name, changed only if the code has it already. It stays written alike."""
+    """Return a made-up name, changed only if the code has it already. It stays written alike."""
     while name in taken:
         name = name_stand_in(name)
     return name

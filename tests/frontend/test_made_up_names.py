@@ -5,8 +5,10 @@ import pytest
 from dsmc import load
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.registers import Registers
+from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.frontend.compile import compile_job
+from dsmc.frontend.compile import compile_job, program_of
+from dsmc.frontend.lower import lower
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.fresh import Fresh
@@ -73,6 +75,17 @@ def test_a_new_name_differs_from_the_local_of_a_hidden_procedure():
     name = Fresh([(s.Let("slow~1~", x.TRUE),)]).make_own("slow")
     assert name != "slow~1~"
     assert written(name) == "slow"
+
+
+def test_the_credit_of_a_merged_message_is_no_variable_of_a_role(spec):
+    text = """message up
+    role credit[2] { timeout again { broadcast up to others }; on up { } }
+    faults { crash credit at most 1 }"""
+    (job,) = load(spec(text))
+    system = lower(replace(program_of(job), most_copies=1, counts_merges=True))
+    names = [variable.name for variable in system.variables]
+    assert list(map(written, names)).count("credit.up") == 2
+    assert len(set(names)) == len(names)
 
 
 def test_a_local_hides_no_table_or_function_in_c():

@@ -36,7 +36,7 @@ from dsmc.ir.channels import (
     is_queued,
 )
 from dsmc.ir.fresh import Fresh, code_of
-from dsmc.ir.names import FROM, PLACE, TO, own
+from dsmc.ir.names import FROM, PLACE, TO, own, set_apart
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, NetworkKind, Program
 from dsmc.ir.system import Action, Construct, Fairness, Variable
@@ -106,8 +106,10 @@ class _Capper:
         #: Only for liveness. A merge sets the credit of its kind, and a fair step spends it.
         self._credits: dict[str, Variable] = {}
         if program.counts_merges:
+            variables = {variable.name for variable in program.variables}
             for kind in (decl.kind.name for channel in program.channels for decl in channel.kinds):
-                self._credits[kind] = internal(own(f"credit.{kind}"), t.BOOL)
+                name = set_apart(own(f"credit.{kind}"), variables)  # a role may be called `credit`
+                self._credits[kind] = internal(name, t.BOOL)
 
     @property
     def variables(self) -> tuple[Variable, ...]:
