@@ -27,6 +27,8 @@ def _in_a_copy(tmp_path, monkeypatch):
     monkeypatch.chdir(shutil.copytree(RELEASE, tmp_path / "work"))
     monkeypatch.setattr(os, "fsync", lambda _: None)
     Path("skew.edn").write_text(WRITE_SKEW)
+    election = Path("election.dsm")
+    election.write_text(election.read_text().replace("on Grant(term)", "on Grant(self.term)"))
 
 
 def split(command):

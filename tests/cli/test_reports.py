@@ -26,6 +26,7 @@ role Server[N] {
   action read when n == 0 { begin reg.read(); end reg.read() -> 0; n := 1 }
 }
 invariant small { forall s in Server: s.n <= TWICE }
+servers Server
 """
 MODEL = "model m { faults { crash Client at most 1 # why\n }; expect all hold }\n"
 COUNTER = "spec c\nvar n: 0..3 = 0\naction up when n < 2 { n += 1 }\n"
