@@ -12,12 +12,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from dsmc.base.accesses import Read, announce
-from dsmc.base.diagnostics import Diagnostic, Mistakes, Problems, did_you_mean
+from dsmc.base.diagnostics import Diagnostic, Mistakes, Note, Problems, did_you_mean
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE, NOWHERE, Source, Span
 from dsmc.frontend.hints import suggest_bindings
 from dsmc.frontend.prelude.components import STANDARD_FILES
-from dsmc.frontend.prelude.library import suggest_example
+from dsmc.frontend.prelude.library import is_clock_library, is_prelude, suggest_example
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
@@ -25,10 +25,13 @@ from dsmc.frontend.syntax.stored import load_library_file, parse_once
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Acceptance, Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
+from dsmc.frontend.typecheck.resolver import resolve, resolve_model
 from dsmc.frontend.typecheck.traffic import inside
 
 #: Types whose meaning is in the library that is written in the language itself.
 _PRELUDE = {"clocks.dsm": ("lamport", "vclock", "hlc")}
+#: What a file may contain without being a spec.
+_NOT_OF_SPEC = ast.SpecName | ast.Model
 #: The start of a `model`, `spec` or `expect` declaration, even with a mistake in it.
 _DECLARATION = (
     rb"(?m)(^|[;}])[ \t\f\x80-\xff]{0,200}"
@@ -167,6 +170,8 @@ class _Loader:
                 f"`{path}` declares nothing to check",
                 help=f"add a role or a variable, or delete the file and run `dsmc new {path.stem}`",
             )
+        if len(jobs) == len(models) and _declares(parsed) and any(model.spec for model in models):
+            self._check_models_with_of(path, parsed, jobs)
         if not models:
             jobs = [Job("", path, self._with_imports(path, parsed), extra, (), "")]
         return tuple(jobs)
@@ -197,6 +202,41 @@ class _Loader:
             model.span,
             acceptances=model.acceptances,
         )
+
+    def _check_models_with_of(self, path: Path, parsed: Parsed, jobs: list[Job]) -> None:
+        """A model with `of` sees only that spec, so the declarations around it must not seem to count."""
+        files = self._with_imports(path, parsed)
+        around = {file.source: file for file in files if not is_clock_library(file.source)}
+        resolution = resolve(files)
+        models = (item for item in parsed.file.items if isinstance(item, ast.Model))
+        unchecked = set(around)
+        for model, job in zip(models, jobs, strict=True):
+            of_spec = {_identify(Path(file.source.name)) for file in job.files}
+            unseen = {source for source in around if _identify(Path(source.name)) not in of_spec}
+            unchecked &= unseen
+            for use in resolve_model(resolution, model.items).occurrences:
+                declared = use.declarations[0]
+                if declared.home is resolution.top and declared.place.source in unseen:
+                    self._problems.add(
+                        "D219", use.place, f"`{declared.name}` is ambiguous",
+                        label="a model with `of` sees only the names of that spec",
+                        help="write the value, or move the declaration into the spec",
+                        notes=(Note(declared.place, "the model does not see this declaration"),),
+                    )  # fmt: skip
+
+        ignored = (file for source, file in around.items() if source in unchecked)
+        items = (
+            item for file in ignored if not is_prelude(file.source) for item in file.file.items
+        )
+        declarations = (
+            item for item in items if not isinstance(item, _NOT_OF_SPEC | ast.ImportFile)
+        )
+        if first := next(declarations, None):
+            self._problems.add(
+                "D708", first.span, f"no model of `{path}` checks this declaration",
+                label="a model with `of` checks only the spec that it names",
+                help="move it into that spec, or import the spec here and remove `of`",
+            )  # fmt: skip
 
     # ------------------------------------------------------------ files
 
@@ -394,5 +434,4 @@ def _is_constant(text: str, problems: Problems) -> bool:
 
 def _declares(parsed: Parsed) -> bool:
     """Is there anything in a file but models and its name?"""
-    rest = ast.SpecName | ast.Model
-    return any(not isinstance(item, rest) for item in parsed.file.items)
+    return any(not isinstance(item, _NOT_OF_SPEC) for item in parsed.file.items)

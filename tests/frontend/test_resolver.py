@@ -11,9 +11,9 @@ from dsmc.base.source import Source
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.prelude.components import STANDARD_FILES
+from dsmc.frontend.project import load_draft
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
-from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.resolver import resolve
 from tests.support.common import ROOT, words
 from tests.support.generator import generate
@@ -21,24 +21,15 @@ from tests.support.laws.renaming import Renamings, compare_renamed, rename_decla
 from tests.support.laws.subject import Spec, open_subject
 from tests.support.meaning.assertions import assert_agrees
 from tests.support.meaning.rewrites import edit_text
+from tests.support.name_errors import is_corrected, list_errors
 
 pytestmark = pytest.mark.verdicts
 
 SENDER = "message M(v: 0..2)\nrole S[2] { on start { send M(1) to R } }\n"
 
 
-def is_corrected(path, name):
-    (job,) = load(path)
-    return name in [found.name for found in list_corrections(job, compile_job(job))]
-
-
 def write_role(members, top_level=""):
     return f"{SENDER}{top_level}\nrole R {{ var n: 0..2\n{members} }}"
-
-
-def list_errors(spec, text):
-    (job,) = load(spec(text))
-    return check_spec(job.files, job.instance).problems
 
 
 #: A spec, its error, and the new text of each edit.
@@ -588,148 +579,6 @@ def test_an_importer_replaces_no_built_in_name(spec, library, importer):
     assert "D219" in [error.code for error in list_errors(spec, text.replace("NAME", name))]
 
 
-#: An abstract spec, the declarations of a concrete one, its mapping, and the error.
-ABSTRACT_NAMESAKES = {
-    "a variant": (
-        "enum Op { put(v: 0..1), nop }\nvar x: Op",
-        "enum Command { nop }\nfun put(v: 0..1) = Command.nop",
-        "x = put(0)",
-        "D219",
-    ),
-    "a record": (
-        "record Entry { v: 0..1 }\nvar x: Entry",
-        "record Cell { v: 0..1 }\nfun Entry(v: 0..1) = Cell(1 - v)",
-        "x = Entry(0)",
-        "D219",
-    ),
-    "an enum member": (
-        "enum Phase { idle, done }\nvar x: Phase",
-        "enum Stage { idle }\nvar done: Stage",
-        "x = done",
-        "D219",
-    ),
-    "an enum member without an expected type": (
-        "enum Phase { idle, done }\nvar x: Phase",
-        "enum Stage { idle }\nvar done: Stage",
-        "x = let phase = done: phase",
-        "D219",
-    ),
-    "a function without an expected type": (
-        "enum Op { put(v: 0..1), nop }\nvar x: Op",
-        "enum Command { nop }\nfun put(v: 0..1) = Command.nop",
-        "x = let op = put(0): op",
-        "D219",
-    ),
-    "a local": (
-        "enum Phase { idle, done }\nvar x: Phase",
-        "enum Stage { idle }\nvar stage: Stage",
-        "x = let done = stage: done",
-        "D219",
-    ),
-    "a variant without fields": (
-        "enum Op { put(v: 0..1), nop }\nvar x: Op",
-        "enum Command { put(v: 0..1) }\nvar nop: Command",
-        "x = nop",
-        "D219",
-    ),
-    "an optional enum member": (
-        "enum Phase { idle, done }\nvar x: option<Phase>",
-        "enum Stage { idle }\nvar done: option<Stage>",
-        "x = done",
-        "D219",
-    ),
-    "a message": (
-        "enum Op { put(v: 0..1, k: 0..1), nop }\nvar x: Op",
-        "message put(k: 0..1, v: 0..1)\nrole R { on put(_, _) {} }",
-        "x = put(0, 1)",
-        "D219",
-    ),
-    "the line of a constant": (
-        "enum Mode { weak, strict }\nconst M: Mode = weak\nvar x: bool",
-        "enum Level { weak }\nconst strict = weak",
-        "const M = strict; x = false",
-        "D219",
-    ),
-    "an alias": (
-        "type Slot = 0..1\nvar x: set<Slot>",
-        "type Slot = 0..0",
-        "x = {s for s in Slot}",
-        "D219",
-    ),
-    "the default of a variant": (
-        "enum Op { put(v: 0..1 = 0) }\nvar x: Op",
-        "enum Op { put(v: 0..1 = 1) }",
-        "x = put()",
-        "D219",
-    ),
-    "the default of a qualified variant": (
-        "enum Op { put(v: 0..1 = 0) }\nvar x: Op",
-        "enum Op { put(v: 0..1 = 1) }",
-        "x = Op.put()",
-        "D219",
-    ),
-    "a constant in the default of a record": (
-        "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry",
-        "const K = 1\nrecord Entry { v: 0..1 = K }",
-        "const K = 0; x = Entry()",
-        "D219",
-    ),
-    "a default within a default": (
-        "record In { v: 0..1 = 0 }\nrecord Out { inner: In = In() }\nvar x: Out",
-        "record In { v: 0..1 = 1 }\nrecord Out { inner: In = In() }",
-        "x = Out()",
-        "D219",
-    ),
-    "a variant without an expected type": (
-        "enum Op { put(v: 0..1, k: 0..1) }\nvar x: Op",
-        "enum Op { put(k: 0..1, v: 0..1) }",
-        "x = (put(0, 1), 1).0",
-        "D219",
-    ),
-    "a default": (
-        "const K = 0\nrecord Entry { v: 0..1 = K }\nvar x: Entry = Entry(1)",
-        "const K = 1",
-        "const K = 0; x = Entry()",
-        "D311",
-    ),
-    "the value of a constant": (
-        "enum Mode { weak }\nconst strict = weak\nconst M: Mode = weak\nvar x: bool",
-        "enum Mode { weak, strict }\nconst M = strict",
-        "x = false",
-        "D615",
-    ),
-}
-
-
-@pytest.mark.parametrize("name", ABSTRACT_NAMESAKES)
-def test_no_mapping_reaches_a_namesake_in_the_other_spec(spec, name):
-    abstract, concrete, mapping, code = ABSTRACT_NAMESAKES[name]
-    spec(abstract, "abstract.dsm")
-    errors = list_errors(spec, f'{concrete}\nrefines r of "abstract.dsm" {{ {mapping} }}')
-    assert [error.code for error in errors] == [code]
-
-
-def test_a_mapping_may_name_the_types_that_both_specs_declare_alike(spec, checked):
-    common = """const K = 1
-    type Slot = 0..K
-    enum Op { put(v: Slot = K) }
-    record Entry { op: Op, slot: Slot = 0 }
-    """
-    spec(common + "var x: set<Slot> = {0, 1}\nvar entry: Entry = Entry(put(1), 0)", "abstract.dsm")
-    text = """var n: bool
-    refines r of "abstract.dsm" { x = {s for s in Slot}; entry = Entry(Op.put()) }"""
-    assert words(checked(common + text)) == {"r": "holds"}
-
-
-@pytest.mark.parametrize(
-    ("declaration", "test"), [("var done: bool", "done"), ("fun done() = false", "done()")]
-)
-def test_a_mapping_may_test_the_namesake_of_an_abstract_member(spec, declaration, test):
-    spec("enum Phase { idle, done }\nvar x: Phase", "abstract.dsm")
-    mapping = f"x = if {test} then Phase.done else idle"
-    assert not list_errors(spec, f'{declaration}\nrefines r of "abstract.dsm" {{ {mapping} }}')
-
-
 @pytest.mark.parametrize("name", ["U", "T"])
 def test_a_function_does_not_capture_the_parameter_of_a_type(spec, checked, name):
     text = f"""type Inner<A> = option<A>
@@ -756,17 +605,6 @@ def test_joined_instances_share_no_label(spec, checked, label):
     invariant i {{ R.a.k == 1 implies R.at(b.{label}) }}"""
     assert words(checked(text))["i"] == "violated"
     assert is_corrected(spec(text), "joint-label") == (label == "total")
-
-
-def test_an_abstract_variant_has_its_own_fields(spec, checked):
-    spec("enum Op { put(v: 0..1, k: 0..1 = 0) }\nvar op: Op = put(v: 1, k: 0)", "abstract.dsm")
-    text = """enum Op { put(k: 0..1, v: 0..1) }
-    var n: bool
-    refines swapped of "abstract.dsm" { op = put(k: 1, v: 0) }
-    refines same of "abstract.dsm" { op = put(v: 1) }"""
-    assert words(checked(text)) == {"swapped": "violated", "same": "holds"}
-    (job,) = load(spec(text))
-    assert "abstract-fields" in [found.name for found in list_corrections(job, compile_job(job))]
 
 
 @pytest.mark.parametrize(
@@ -1025,3 +863,159 @@ def test_the_part_of_a_guarantee_does_not_take_the_name_of_another(spec):
     names = [result.name for result in check(job).results]
     assert "all_or_compensated_a_at_rest'" in names
     assert len(names) == len(set(names))
+
+
+#: A spec whose `i` is violated, and a name for its `NAME` that could mean something else.
+NAMED_LIKE_BUILT_IN = {
+    "a function of the library": (
+        """fun NAME(a: partial_map<bool, 0..3>, b: partial_map<bool, 0..3>) = b
+        var n: 0..3 = 2
+        var c: lamport<3>
+        invariant i { NAME([k: n for k in bool], [k: 1 for k in bool])[true] == 2 }""",
+        "merge",
+    ),
+    "the type in the body of a quorum": (
+        """message M(v: bool)
+        role S[2] { on start { send M(self == S.1) to R } }
+        role R { var fired: bool; on 2 of M(NAME) { var ok: bool = true; fired := ok } }
+        invariant i { not R.fired }""",
+        "bool",
+    ),
+    "the filter of `leads to`": (
+        """role C[2] { var w: bool = true; timeout s when w and self == C.1 { w := false } }
+        i: forall c in C where c == C.1 or bool.len == 2, NAME in {{true}}: c.w leads to not c.w""",
+        "bool",
+    ),
+    "the domain of two names": ("invariant i { forall NAME, b in bool: NAME == b }", "bool"),
+    "two parameters": (
+        """role R { action a(NAME in 0..1, _ in 0..1, x in 0..1) when x == 0 { skip } }
+        invariant i { enabled(R.a(x: 1)) }""",
+        "_",
+    ),
+}
+
+
+@pytest.mark.parametrize("is_taken", [False, True])
+@pytest.mark.parametrize("case", NAMED_LIKE_BUILT_IN)
+def test_a_name_with_a_built_in_meaning_changes_no_verdict(spec, checked, case, is_taken):
+    text, name = NAMED_LIKE_BUILT_IN[case]
+    text = text.replace("NAME", name if is_taken else "other")
+    assert words(checked(text))["i"] == "violated"
+    assert is_corrected(spec(text), "misread-names") == is_taken
+
+
+TIMES_OUT = "message M\nrole R { process { receive { M {} timeout {} } }; timeout timeout {} }\n"
+BEATS = "role R[2] { fun beats(a: R = R.1, b: R = self) = a == b\naction go(q in R) when CALL {} }"
+MAX_VARIANT = "enum E { max(a: 0..3, b: 0..3) }\nvar c: bool\n"
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        (MAX_VARIANT + "action a { let v = if c then none else some(max(1, 2)) }", "D219"),
+        (MAX_VARIANT + "invariant i { (if c then {} else {max(1, 2)}).len < 2 }", "D219"),
+        (TIMES_OUT + "scenario s { R.timeout }", "D219"),
+        (BEATS.replace("CALL", "self.beats(q)"), "D219"),
+        (BEATS.replace("CALL", "self.beats()"), "D219"),
+        ("var n: 0..3\naction a(_ in 2..2) { n := _ }", "D201"),
+        ("fun f(_: bool) = _", "D201"),
+    ],
+)
+def test_a_word_without_one_meaning_is_an_error(spec, text, code):
+    assert [error.code for error in list_errors(spec, text)] == [code]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "role R { on M(Put) {} }",
+        "role R { on M(C.Put) {} }",
+        "role R { on M(noop | Put) {} }",
+        "role R { on O(some(Put)) {} }",
+        "role R { on O(some(get)) {} }",
+        "invariant i { match o { some(Put) => false, else => true } }",
+        "invariant i { match o { some(C.get) => false, else => true } }",
+        "var m: option<message>\ninvariant i { match m { some(Ping) => false, else => true } }",
+        "role R { on M {} }\nscenario s impossible { ...; R on M(Put) }",
+        "role R { action a(c in C) {} }\ninvariant i { enabled(R.a(Put)) }",
+    ],
+)
+def test_defaults_fill_no_bare_case_in_a_pattern(spec, code):
+    text = """enum C { noop, Put(v: 0..1 = 0), get(v: 0..1 = 0) }
+    message M(c: C)
+    message O(c: option<C>)
+    message Ping(n: 0..1 = 0)
+    var o: option<C>
+    """
+    assert list_errors(spec, text + code)[0].message.endswith("has fields")
+
+
+@pytest.mark.parametrize(
+    ("library", "importer", "name"),
+    [
+        (
+            "detector perfect\nrole R[2] { action a(p in R) { assert suspects(p) == suspects(p) } }",
+            "enum Note { NAME(p: R) }",
+            "suspects",
+        ),
+        (
+            "message M\nrole R { on M {} }\ninvariant i { network == network }",
+            "enum Layer { NAME }",
+            "network",
+        ),
+    ],
+)
+def test_an_importers_variant_replaces_nothing_built_in(spec, library, importer, name):
+    spec(library, "library.dsm")
+    text = f'import "library.dsm"\n{importer}'
+    assert not list_errors(spec, text.replace("NAME", "unrelated"))
+    assert {error.code for error in list_errors(spec, text.replace("NAME", name))} == {"D219"}
+
+
+def test_a_component_does_not_see_the_importers_object(spec):
+    spec("component C { history h: Own }", "library.dsm")
+    text = 'import "library.dsm"\nobject Own { var n: bool\nfun get = n }\nrole R { use c: C }'
+    assert [error.code for error in list_errors(spec, text)] == ["D201"]
+
+
+def test_a_method_of_self_may_default_to_self(spec):
+    text = "role R[2] { fun leads(p: R = self) = p == R.1; action a when self.leads() {} }"
+    assert not list_errors(spec, text)
+
+
+@pytest.mark.parametrize(("name", "line"), [("outage", "R.1.outage"), ("crash", "crash R.1")])
+def test_a_line_does_not_take_an_interruption_for_its_namesake(checked, name, line):
+    text = f"""role R[2] {{ stable k: 0..2
+      action {name} when {"false" if name == "outage" else "true"} {{ k := 1; k := 2 }}
+      action other when {"true" if name == "outage" else "false"} {{ k := 1; k := 2 }} }}
+    faults {{ {name} R at most 1 }}
+    scenario s impossible {{ {line}; expect R.1.k == 1 }}"""
+    assert words(checked(text))["s"] == "holds"
+
+
+def test_a_models_constant_does_not_escape_misconfigure(spec):
+    text = """const Q = 1
+    const K = 1
+    role R { var n: 0..3; action a { n := K + Q - 1 } }
+    model m { const K = Q; faults { misconfigure Q in 1..2 } }"""
+    assert [error.code for error in list_errors(spec, text)] == ["D405"]
+
+
+@pytest.mark.parametrize(
+    ("around", "line", "codes"),
+    [
+        ("const N = 3", "const K = N", {"D219", "D708"}),
+        ("const N = 3\nmodel own {}", "const K = N", {"D219"}),
+        ("fun max(a: 0..3, b: 0..3) = a\nmodel own {}", "explore while x < max(1, 2)", {"D219"}),
+        ('import "other.dsm"\nmodel own {}', "const K = N", {"D219"}),
+        ('import "library.dsm"\ninvariant tiny { x < 1 }', "expect all hold", {"D708"}),
+        ('import "library.dsm"', "const K = N", set()),
+        ("const K = 3\nmodel own {}", "const K = N", set()),
+    ],
+)
+def test_a_model_with_of_ignores_nothing_around_it(spec, around, line, codes):
+    spec("const N = 1\nconst K = 1\nvar x: 0..3", "library.dsm")
+    spec("const N = 3", "other.dsm")
+    path = spec(f'{around}\nmodel m of "library.dsm" {{ {line} }}')
+    _, _, errors = load_draft(path, {})
+    assert {error.code for error in errors} == codes

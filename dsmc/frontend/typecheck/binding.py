@@ -25,8 +25,9 @@ def bind(
     binders: list[x.Binder] = []
     for i, binder in enumerate(written):
         last = condition if i == len(written) - 1 else None
+        outer = env  # the domain does not see the names that range over it
         for j, ident in enumerate(binder.names):
-            of_domain = domain(scope, binder.domain, env, allows_wide=allows_wide)
+            of_domain = domain(scope, binder.domain, outer, allows_wide=allows_wide)
             element = _element(of_domain.type)
             name = scope.fresh(ident.text)
             env = env.bind(ident.text, x.Local(name, element))

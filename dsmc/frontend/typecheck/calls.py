@@ -90,7 +90,8 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
             return message(scope, name, e.arguments, env, e.span)
         case ast.Record():
             return _record(scope, name, node, e, env, hint)
-    if hint and is_variant:
+    # A type argument may come from another spec, whose variants only a refinement mapping sees.
+    if hint and is_variant and (name in scope.members or scope.is_in_mapping):
         return variant(scope, hint, ident, e.arguments, env)
     if isinstance(ident, MemberName) and not _is_member(scope, name, env):
         return _refuse_member(scope, ident, env)
@@ -101,7 +102,10 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     if procedure := procedures.find(scope, name, env):
         return _refuse_procedure(scope, ident, procedure)
     is_built_in = is_function and all(is_prelude(option.node.span.source) for option in options)
-    if is_built_in and hint is None:
+    is_type_expected = hint is not None and t.EMPTY not in t.inside(
+        hint
+    )  # not beside `none` or `{}`
+    if is_built_in and not is_type_expected:
         _check_variant_namesakes(scope, ident, len(e.arguments))
     if options:
         return functions.call(scope, ident, e.arguments, env, e.span)

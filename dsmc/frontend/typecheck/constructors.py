@@ -197,6 +197,7 @@ def list_leaves(scope: Scope, pattern: ast.Expr, of: Type, env: Env) -> Iterator
     def visit(part: ast.Expr, of: Type, path: tuple[Selection, ...]) -> Iterator[Leaf]:
         constructor = _read_expression(scope, part, of, env)
         if constructor is None or not has_open_name(part, of):
+            report_bare_cases(scope, part, of, env)
             yield Leaf(part, of, path)
             return
         case, _ = check(scope, constructor, of) or (0, None)  # after an error, any case will do
@@ -204,6 +205,41 @@ def list_leaves(scope: Scope, pattern: ast.Expr, of: Type, env: Env) -> Iterator
             yield from visit(inner, inner_type, (*path, Selection(case, index)))
 
     return visit(pattern, of, ())
+
+
+def report_bare_cases(scope: Scope, value: Node, of: Type, env: Env) -> None:
+    """Report each case that a compared value names without its fields."""
+    constructor = _read_expression(scope, value, of, env)
+    if constructor is None:
+        report_bare_case(scope, value, of)
+        return
+    for inner, inner_type in _pair_with_types(constructor, of):
+        report_bare_cases(scope, inner, inner_type, env)
+
+
+def report_bare_case(scope: Scope, value: Node, of: Type) -> bool:
+    """Report a name of a case that has fields, and return whether it is one.
+
+    It looks as if it matched every value of the case, so defaults must not fill the fields.
+    """
+    content = of.of if isinstance(of, t.Option) else of
+    case = find_named_case(value, content) if isinstance(content, t.Message) else None
+    fields = () if case is None else list_fields(content, case)
+    if fields:
+        text = value.span.text
+        help = f"write `{text}({', '.join('_' * len(fields))})`, or bind another name"
+        scope.problems.add("D311", value.span, f"`{text}` has fields", help=help)
+    return bool(fields)
+
+
+def find_named_case(written: Node, of: Type) -> int | None:
+    """Return the case that an expression names, as `red` or as `Color.red`."""
+    match written:
+        case ast.Name(name):
+            return find_case(name.text, of)
+        case ast.Member(ast.Name(enum), name):
+            return find_case(f"{enum.text}.{drop_qualifier(name.text)}", of)
+    return None
 
 
 def list_arguments(

@@ -4,12 +4,17 @@ field in a variable that is given no first value.
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from contextlib import suppress
+
 from dsmc.base.budget import spend
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
+from dsmc.frontend.typecheck.conversion import POISON, poisoned
 from dsmc.frontend.typecheck.scope import (
     CONSTANT,
     NO_FIELDS,
+    Corrected,
     Env,
     Fields,
     Mode,
@@ -17,6 +22,9 @@ from dsmc.frontend.typecheck.scope import (
 )
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
+from dsmc.ir.evaluate import World, evaluate
+from dsmc.ir.ops import RangeError
 from dsmc.ir.types import Type
 
 
@@ -25,6 +33,8 @@ def field(scope: Scope, of: Fields, name: str, env: Env) -> x.Expr | None:
     if name not in of.defaults:
         return None
     default = of.defaults[name]
+    if isinstance(default, x.Lit):
+        return default
     with scope.with_generics(of.given):
         return expressions.check(scope, default, env.left_out, of.types[name], f"`{name}`")
 
@@ -34,12 +44,38 @@ def check_all(scope: Scope) -> None:
 
     What is said of `self` is said of the node that leaves it out, and known there only.
     """
-    env = Env({}, Mode.CODE, ghost=True)
     for of in tuple(scope.fields.values()):
-        for name, value in of.defaults.items():
-            if not any(isinstance(p, ast.OwnNode | ast.OtherNodes) for p in traffic.inside(value)):
-                with scope.unit():
-                    field(scope, of, name, env)
+        _check_without_node(scope, of)
+
+
+def _check_without_node(scope: Scope, of: Fields) -> dict[str, x.Expr]:
+    """Return the defaults that mention no `self` or `others`."""
+    env = Env({}, Mode.CODE, ghost=True)
+    checked = {}
+    for name, value in of.defaults.items():
+        if not any(isinstance(p, ast.OwnNode | ast.OtherNodes) for p in traffic.inside(value)):
+            with scope.unit():
+                checked[name] = field(scope, of, name, env) or POISON
+    return checked
+
+
+def evaluate_all(scope: Scope, of: Fields) -> dict[str, t.Value | None]:
+    """Return the value of each default that needs no node, or None if it is not constant."""
+    values: dict[str, t.Value | None] = {}
+    for name, e in _check_without_node(scope, of).items():
+        values[name] = None
+        if not (poisoned(e) or reads_state(e)):
+            with suppress(RangeError):
+                values[name] = evaluate(e, World(scope.functions))
+    return values
+
+
+def list_keys(of: Type) -> Iterator[tuple[str, tuple[tuple[str, Type], ...]]]:
+    """Yield the name in `Scope.fields` and the parts of each case of a record, a message or an enum."""
+    if isinstance(of, t.Tuple | t.Record | t.Message):
+        prefix = f"{of.name}." if isinstance(of, t.Message) and of.name else ""
+        for name, parts in t.cases(of):
+            yield prefix + name, parts
 
 
 def first(scope: Scope, of: Type, env: Env) -> x.Expr | None:
@@ -59,10 +95,12 @@ def first(scope: Scope, of: Type, env: Env) -> x.Expr | None:
 
 def _first_case(scope: Scope, of: t.Variant, env: Env) -> x.Expr | None:
     spend()
-    name, kinds = t.cases(of)[0]
-    if isinstance(of, t.Message) and of.name:
-        name = f"{of.name}.{name}"
+    name, kinds = next(list_keys(of))
     declared = scope.fields.get(name, NO_FIELDS)
+    if declared.defaults and not declared.has_parts(kinds):
+        # A `refines` block has put a concrete type of the same name here.
+        scope.corrected.add(Corrected.OTHER_SPEC)
+        declared = NO_FIELDS
     found = [field(scope, declared, f, env) or first(scope, kind, env) for f, kind in kinds]
     if all(value is None for value in found):
         return None

@@ -108,7 +108,10 @@ def _build_test(
         inside = roles.role_env(role) if role else Env({}, Mode.CODE)
         params, _ = roles.parameters(scope, action.binders, inside)
 
-    declared = {unexpanded(param.name): param.type for param in params}
+    declared: dict[str, t.Type] = {}
+    for param in params:
+        name = unexpanded(param.name)
+        declared[param.name if name == "_" else name] = param.type  # there may be several `_`
     given = calls.match_arguments(scope, action.name.text, list(declared), arguments, "parameter")
     types: dict[str, t.Type] = {SELF: role, **declared} if role else declared
     choice = x.Local(scope.fresh("choice"), t.Tuple(tuple(types.values())))

@@ -101,20 +101,28 @@ def call(
     name = ir_names.written(ident.text)
     options = candidates(scope, ident, at or env)
     options = options[:1] if at else options  # the function of a node has no overloads
-    args = [
-        expressions.infer(scope, a, env, _hint(scope, options, i)) for i, a in enumerate(written)
-    ]
-    if any(isinstance(a.type, t.Unknown) for a in args):
-        return POISON
-    fitting = _list_fitting(scope, options, args)
-    if fitting:
+    own = [option for option in options if not is_prelude(option.node.span.source)]
+    of_library = [option for option in options if option not in own]
+
+    # The library's functions are tried apart, so that they do not change how the arguments are read.
+    args: list[x.Expr] = []
+    for group in filter(None, (own, of_library)):
+        args = _infer_arguments(scope, group, written, env)
+        if any(isinstance(a.type, t.Unknown) for a in args):
+            return POISON
+        fitting = _list_fitting(scope, group, args)
+        if not fitting:
+            continue
+
         option, bindings = fitting[0]
-        _check_unique(scope, [option for option, _ in fitting], span)
+        if group is own:
+            _check_unique(scope, [option for option, _ in fitting], span)
         if not option.role and is_unseen(scope, option.node.span, span):
-            of_library = [other for other in options if is_prelude(other.node.span.source)]
-            if name in BUILT_IN_CALLS or _list_fitting(scope, of_library, args):
+            for_library = _infer_arguments(scope, of_library, written, env) if of_library else []
+            if name in BUILT_IN_CALLS or _list_fitting(scope, of_library, for_library):
                 report_capture(scope, option.node.name.span, span)
         return _applied(scope, option, bindings, args, written, at or env, span)
+
     shown = ", ".join(f"`{t.show(a.type)}`" for a in args)
     wanted = " or ".join(_signature(o.node) for o in options)
     scope.problems.add(
@@ -126,16 +134,24 @@ def call(
     return POISON
 
 
+def _infer_arguments(
+    scope: Scope, options: list[Candidate], written: list[ast.Expr], env: Env, first: int = 0
+) -> list[x.Expr]:
+    """Check the arguments for the parameters of some functions, from the position `first` on."""
+    return [
+        expressions.infer(scope, argument, env, _hint(scope, options, position))
+        for position, argument in enumerate(written, first)
+    ]
+
+
 def _list_fitting(
     scope: Scope, options: list[Candidate], args: list[x.Expr]
 ) -> list[tuple[Candidate, Bindings]]:
-    """Return the functions that take some arguments. The user's own hide those of the library."""
+    """Return the functions that take some arguments."""
     from dsmc.frontend.typecheck.generics import fits
 
     fitting: list[tuple[Candidate, Bindings]] = []
     for option in options:
-        if fitting and is_prelude(option.node.span.source):
-            break
         with scope.with_generics({}):
             bindings = fits(scope, option.node, args)
         if bindings is not None:
@@ -180,7 +196,7 @@ def report_capture(scope: Scope, name: Span, use: Span) -> None:
 def check_method_of_node(
     scope: Scope, receiver: x.Expr, ident: ast.Ident, call: ast.Call, env: Env
 ) -> None:
-    """Report `p.f(x)` if it fits the function of the node's role, and also another one that is visible.
+    """Report `p.f(x)` if it fits the function of the node's role, and also a visible `f(p, x)`.
 
     The name of a role with one node is both that node and a set, so it may fit in either way.
     """
@@ -192,15 +208,28 @@ def check_method_of_node(
     if ident.text in _OF_NODES and is_unseen(scope, own.node.span, call.span):
         report_capture(scope, own.node.name.span, call.span)
 
+    count = len(call.arguments) + 1
     rivals = [
-        option for option in candidates(scope, ident, env) if option.node.span != own.node.span
+        option
+        for option in candidates(scope, ident, env)
+        if takes(option.node.parameters, count) and not is_prelude(option.node.span.source)
     ]
-    rivals = [option for option in rivals if not is_prelude(option.node.span.source)]
-    if rivals:
-        args = [expressions.infer(scope, e, env) for e in positional(scope, call.arguments)]
-        fitting = _list_fitting(scope, rivals, [node, *args])
-        fitting = fitting or _list_fitting(scope, rivals, [receiver, *args])
-        _check_unique(scope, [own, *(option for option, _ in fitting)], call.span)
+    if not rivals:
+        return
+    args = _infer_arguments(scope, rivals, positional(scope, call.arguments), env, first=1)
+    fitting = _list_fitting(scope, rivals, [node, *args])
+    fitting = fitting or _list_fitting(scope, rivals, [receiver, *args])
+    others = [option for option, _ in fitting]
+    if any(option.node.span == own.node.span for option in others):
+        is_own_call = count == 1 and node == env.me
+        if is_own_call and own.node.parameters[0].default == ast.OwnNode() and len(others) == 1:
+            return  # both readings of `self.f()` are `f(self)`
+        message = f"`{ident.span.text}` is ambiguous"
+        label = "the node could run the function, or be its first argument"
+        help = "give all its arguments, including those that have defaults"
+        scope.problems.add("D219", call.span, message, label=label, help=help)
+    else:
+        _check_unique(scope, [own, *others], call.span)
 
 
 def _hint(scope: Scope, options: list[Candidate], place: int) -> Type | None:
@@ -322,9 +351,16 @@ def _unique_name(scope: Scope, option: Candidate, bindings: Bindings) -> str:
     if len(twins) > 1 and is_prelude(option.node.span.source):
         prefix = "import."  # the user has the same overload
     overloaded = f"({first})" if several or option.node.type_parameters else ""
-    return f"{prefix}{option.node.name.text}{overloaded}" + (
-        f"<{', '.join(given)}>" if given else ""
-    )
+    name = f"{prefix}{option.node.name.text}{overloaded}"
+    if not given:
+        return name
+
+    name += f"<{', '.join(given)}>"
+    shown_alike = scope.type_arguments.setdefault(name, [])
+    if bindings not in shown_alike:
+        shown_alike.append(bindings)
+    number = shown_alike.index(bindings)
+    return ir_names.numbered(name, number) if number else name
 
 
 def _body(scope: Scope, node: ast.Function, env: Env) -> x.Expr:

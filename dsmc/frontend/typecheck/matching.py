@@ -256,7 +256,8 @@ class _ArmChecker:
 
     def _compare(self, written: ast.Expr, value: x.Expr) -> Shape | None:
         """Compare a value with a member of its type, a literal or a constant."""
-        case = _find_member(written, value.type)
+        constructors.report_bare_cases(self._scope, written, value.type, self._env)
+        case = constructors.find_named_case(written, value.type)
         if case is not None:
             self._test_case(value, case)
             return Shape(case)
@@ -282,18 +283,3 @@ class _ArmChecker:
         """The test gets no place, because the text at `span` is only one of its operands."""
         test = operators.apply(self._scope, _EQUALS, [value, other], span)
         self.tests.append(replace(test).at(NOWHERE))
-
-
-def _find_member(written: ast.Expr, of: Type) -> int | None:
-    """Return the case without fields that an expression names, as `red` or as `Color.red`."""
-    match written:
-        case ast.Name(name):
-            case = constructors.find_case(name.text, of)
-        case ast.Member(ast.Name(enum), name):
-            member = constructors.drop_qualifier(name.text)
-            case = constructors.find_case(f"{enum.text}.{member}", of)
-        case _:
-            return None
-    if case is None or constructors.list_fields(of, case):
-        return None
-    return case

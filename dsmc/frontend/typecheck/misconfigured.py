@@ -91,8 +91,9 @@ def _find_top_level_user(scope: Scope, constant: str) -> str:
         for function in overloads:
             if use in traffic.inside(function.body) and use.ident not in function.type_parameters:
                 return function.name.text
-    for declared in scope.declared.values():
-        node = declared.node
-        if isinstance(node, ast.Const) and node.value and use in traffic.inside(node.value):
-            return node.name.text
+    for name, declared in scope.declared.items():
+        if isinstance(declared.node, ast.Const):
+            value = scope.overrides.get(name, declared.node.value)
+            if value and use in traffic.inside(value):
+                return name
     return ""

@@ -55,6 +55,8 @@ def no_single(scope: Scope, role: str, name: ast.Ident) -> x.Expr:
 def find(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) -> x.Expr | None:
     """The value of a name, or None if it means nothing."""
     name = ident.text
+    if name == "_":
+        return None  # it may stand for a parameter or a local, but declares nothing
     if name in env.names:
         return env.names[name]
     if name in scope.generics:  # before the role, which a default does not see

@@ -20,7 +20,7 @@ from dsmc.ir.types import Type
 def check_binding(scope: Scope, name: ast.Ident, of: Type, code: Iterable[Node | None]) -> bool:
     """Return whether a name binds a value of a type for some code. Report one that looks like a value."""
     if not constructors.binds(name, of):
-        return _report_missing_fields(scope, name, of)
+        return constructors.report_bare_case(scope, ast.Name(name).at(name.span), of)
     if isinstance(name, CaseName):
         _report_other_case(scope, name, of, code)
     elif isinstance(name, BoundName) and name.is_read:
@@ -44,17 +44,6 @@ def _report_binding(scope: Scope, name: ast.Ident, doubt: str) -> None:
     message = f"`{name.span.text}` would match every value, but {doubt}"
     help = "write `_` to match every value, or bind another name and test it"
     scope.ambiguities.append(Diagnostic("D828", message, name.span, help=help))
-
-
-def _report_missing_fields(scope: Scope, name: ast.Ident, of: Type) -> bool:
-    """Report a bare case that has fields, and return whether it is one. Defaults must not fill them."""
-    text = name.span.text
-    for kind in of.kinds if isinstance(of, t.Message) and not is_capitalised(text) else ():
-        if kind.fields and constructors.drop_qualifier(kind.name) == text:
-            help = f"write `{text}({', '.join('_' * len(kind.fields))})`, or bind another name"
-            scope.problems.add("D311", name.span, f"`{text}` has fields", help=help)
-            return True
-    return False
 
 
 def _report_other_case(scope: Scope, name: CaseName, of: Type, code: Iterable[Node | None]) -> None:

@@ -10,6 +10,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import (
+    binding,
     constants,
     constructors,
     expressions,
@@ -17,6 +18,7 @@ from dsmc.frontend.typecheck import (
     patterns,
     roles,
     temporal,
+    traffic,
     types,
 )
 from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope, locate_name
@@ -27,6 +29,7 @@ from dsmc.ir import temporal as f
 from dsmc.ir import types as t
 from dsmc.ir.faults import FAULTS, REACTIONS, Takes, Trait, list_faults, separated
 from dsmc.ir.names import SELF
+from dsmc.ir.ops import Op
 from dsmc.ir.selections import PartialValue
 from dsmc.ir.temporal import Formula
 from dsmc.ir.types import Value
@@ -95,12 +98,18 @@ def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
         trigger = trigger.body
     if not binders:
         return f.leads_to(*(_now(scope, e, "each side of `leads to`") for e in (trigger, goal)))
-    for where in filter(None, (binder.where for binder in reversed(binders))):
-        trigger = ast.Binary(where, "and", trigger).at(span)
-    then = ast.Binary(trigger, "implies", ast.Temporal("eventually", goal).at(goal.span))
-    always = ast.Temporal("always", then.at(span)).at(span)
-    unfiltered = tuple(replace(binder, where=None) for binder in binders)
-    return temporal.formula(scope, ast.Quantified("forall", unfiltered, always).at(span), PROPERTY)
+
+    bound, env = binding.bind(scope, tuple(binders), None, PROPERTY)
+    cause = temporal.formula(scope, trigger, env)
+    for where in (binder.where for binder in reversed(bound) if binder.where != x.TRUE):
+        if isinstance(cause, f.Now):
+            cause = f.Now(x.Apply(Op.AND, (where, cause.expr), t.BOOL).at(span)).at(span)
+        else:
+            cause = f.Both(f.Now(where).at(where.span), cause).at(span)
+    effect = f.Eventually(temporal.formula(scope, goal, env)).at(goal.span)
+    body = f.Always(f.implies(cause, effect).at(span)).at(span)
+    unfiltered = tuple(replace(binder, where=x.TRUE) for binder in bound)
+    return temporal.unroll(scope, "forall", unfiltered, body, span).at(span)
 
 
 def _reaches_goal(trigger: ast.Expr) -> bool:
@@ -254,12 +263,7 @@ def _takes_action(
     table = scope.role_members.get(owner, {}) if owner else scope.declared
     declared = table.get(name)
     is_start = bool(role) and name == "start" and _has_on_start(scope, role)
-    if is_start and declared and isinstance(declared.node, ast.Action | ast.Timeout):
-        notes = (Note(locate_name(declared.node), "`start` is declared here"),)
-        label = "it is also the `on start` step"
-        help = "rename the declaration"
-        message = "`start` is ambiguous"
-        scope.problems.add("D219", last.span, message, label=label, help=help, notes=notes)
+    _check_step_name(scope, owner, name, last.span)
     match declared.node if declared else None:
         case ast.Action() | ast.Timeout():
             params = {param.name: param.type for param in scope.action_parameters[owner, name]}
@@ -270,9 +274,36 @@ def _takes_action(
             scope.unknown(name, path.span, "action", known)
             return None
     labels += _labels(scope, params, arguments, path.span)
-    if any(ir_names.written(label) != label for label, _ in labels):
+    if name in ("outage", "wakes") or any(ir_names.written(label) != label for label, _ in labels):
         scope.corrected.add(Corrected.SCENARIO_NAMESAKE)
     return y.Take("action", name, role, tuple(labels))
+
+
+def _check_step_name(scope: Scope, role: str, name: str, use: Span) -> None:
+    """Report the name of an action that traces also give to a step without a declaration."""
+    table = scope.role_members.get(role, {}) if role else scope.declared
+    declared = table[name].node if name in table else None
+    if not isinstance(declared, ast.Action | ast.Timeout):
+        return
+    if name == "start" and role and _has_on_start(scope, role):
+        label = "it is also the `on start` step"
+    elif name == "timeout" and _may_time_out(scope, role):
+        label = "it is also the `timeout` of a `receive`"
+    else:
+        return
+    notes = (Note(locate_name(declared), f"`{name}` is declared here"),)
+    help = "rename the declaration"
+    scope.problems.add("D219", use, f"`{name}` is ambiguous", label=label, help=help, notes=notes)
+
+
+def _may_time_out(scope: Scope, role: str) -> bool:
+    """Does a top-level procedure or the role have a `timeout` arm? Without a role, any role counts."""
+    code = (
+        declared.node
+        for name, declared in scope.declared.items()
+        if role in ("", name) or isinstance(declared.node, ast.Procedure)
+    )
+    return any(isinstance(part, ast.TimeoutArm) for node in code for part in traffic.inside(node))
 
 
 def _list_hosts(scope: Scope, name: str) -> tuple[str, ...]:

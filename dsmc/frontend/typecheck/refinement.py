@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import copy
 from collections.abc import Iterable, Iterator
 from pathlib import PurePath
 from typing import TypeAlias
@@ -10,7 +9,6 @@ from typing import TypeAlias
 from dsmc.base.diagnostics import Diagnostic, Note, Problems
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import (
@@ -22,16 +20,14 @@ from dsmc.frontend.typecheck import (
     types,
     variables,
 )
+from dsmc.frontend.typecheck.abstract_names import AbstractNames
 from dsmc.frontend.typecheck.conversion import poisoned
 from dsmc.frontend.typecheck.expansion import Expanded, expand
-from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.expansion.threads import ThreadCount
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.properties import PROPERTY
 from dsmc.frontend.typecheck.protocol import Items
-from dsmc.frontend.typecheck.resolver.namespaces import ANY
-from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope
-from dsmc.frontend.typecheck.traffic import inside
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope, Visible
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -41,7 +37,6 @@ from dsmc.ir.protocol import Abstraction, Program
 from dsmc.ir.retype import retype
 
 _ALWAYS_HIDDEN = (y.Storage.INTERNAL, y.Storage.CONTROL, y.Storage.LOCAL)
-_TYPES = (ast.Enum, ast.Record, ast.Symbols, ast.Role, ast.TypeAlias_)
 #: The value of a thread count that is not set.
 _UNSET = ast.Nothing()
 
@@ -116,8 +111,8 @@ class _Refines:
         self._abstract, self._items = spec.declare({})
         #: The concrete type for each role of the abstract spec that has one.
         self._roles: dict[t.Role, t.Type] = {}
-        #: The types and variants that the two specs declare differently, with their concrete types.
-        self._namesakes: dict[str, Node] = {}
+        #: The concrete types that replace abstract symbols and aliases, each with the place that says so.
+        self._replacements: list[tuple[t.Type, Span]] = []
 
     @property
     def _has_failed(self) -> bool:
@@ -272,7 +267,11 @@ class _Refines:
     def _bind_type(self, declared: Node, name: str, to: t.Type, line: Node | None) -> None:
         if to != t.UNKNOWN and isinstance(declared, ast.Symbols | ast.Role):
             self._check_replacement(declared, name, to, line)
-        self._abstract.types[own(name) if isinstance(declared, ast.Role) else name] = to
+        if isinstance(declared, ast.Role):
+            self._abstract.types[own(name)] = to
+        else:
+            self._abstract.types[name] = to
+            self._replacements.append((to, (line or self._node.name).span))
 
     def _check_replacement(
         self, declared: ast.Symbols | ast.Role, name: str, to: t.Type, line: Node | None
@@ -315,14 +314,19 @@ class _Refines:
         ]
         known = [variable.name for variable in declared]
         given = self._index_lines(self._list_mentioned_variables(), "variable", known)
-        self._collect_namesakes()
-        self._report_namesakes()
-        scope = self._extend_scope()
+
+        abstract_names = AbstractNames(self._scope, self._abstract, self._roles)
+        for to, place in self._replacements:
+            abstract_names.check_replacement(to, place)
+        lines = (item for item in self._node.items if isinstance(item, ast.Mapped))
+        abstract_names.check_mappings(line.value for line in lines)
+        visible = abstract_names.build_visible()
+
         mapped = {}
         for variable in declared:
             line = given.get(variable.name)
             if line is None or isinstance(line, ast.Mapped):  # otherwise `hide` names it
-                mapped[variable.name] = self._map_variable(scope, variable, line)
+                mapped[variable.name] = self._map_variable(visible, variable, line)
         return mapped
 
     def _list_mentioned_variables(self) -> Iterator[tuple[str, Node]]:
@@ -335,16 +339,18 @@ class _Refines:
                     yield _join_name(name), name
 
     def _map_variable(
-        self, scope: Scope, variable: y.Variable, line: ast.Mapped | None
+        self, visible: Visible, variable: y.Variable, line: ast.Mapped | None
     ) -> abstract_values.Converted | None:
         """Return the value of an abstract variable: that of its line, or of its concrete namesake."""
+        scope = self._scope
         name = variable.name
         to = retype(variable.type, self._roles)
         span = line.value.span if line else self._node.name.span
         notes = (Note(variable.span, f"the abstract variable has type `{t.show(to)}`"),)
         help = f"map it with `{name} = …`, or write `hide {name}`"
         if line:
-            e = expressions.infer(scope, line.value, PROPERTY, to)
+            with scope.checking_mapping(visible):
+                e = expressions.infer(scope, line.value, PROPERTY, to)
         elif twin := self._find_twin(variable):
             e = x.Global(twin.name, twin.type)
         else:
@@ -375,160 +381,6 @@ class _Refines:
         role = self._roles.get(variable.owner, variable.owner)
         name = variable.name.removeprefix(f"{variable.owner.name}.")
         return variables.of_role(self._scope, role, name) if isinstance(role, t.Role) else None
-
-    def _extend_scope(self) -> Scope:
-        """Return a copy of the concrete scope that also has the abstract types, for the mappings."""
-        scope = copy.copy(self._scope)
-        scope.declared = dict(scope.declared)
-        scope.types = dict(scope.types)
-        scope.members = dict(scope.members)
-        scope.fields = dict(scope.fields)
-
-        for name, fields in self._abstract.fields.items():
-            retyped = {field: retype(of, self._roles) for field, of in fields.types.items()}
-            defaults = {
-                field: value for field, value in fields.defaults.items() if self._reads_alike(value)
-            }
-            imported = replace(fields, types=retyped, defaults=defaults)
-            scope.fields[own(name)] = imported  # see `Scope.find_fields`
-            scope.fields.setdefault(name, imported)
-
-        for name in self._list_declared(*_TYPES):
-            self._import_type(scope, name)
-        return scope
-
-    def _report_namesakes(self) -> None:
-        """Report each name in a mapping that has one meaning in the abstract spec, and another one here."""
-        offered = dict(self._list_offered())
-        rivals = {name: self._find_rival(name, abstract) for name, abstract in offered.items()}
-        rivals |= self._namesakes
-        lines = (item for item in self._node.items if isinstance(item, ast.Mapped))
-        for part in (part for line in lines for part in inside(line.value)):
-            match part:
-                case (
-                    ast.Name(ast.Ident(name))
-                    | ast.TypeName(ast.Ident(name))
-                    | ast.GenericType(name)
-                ):
-                    if rival := rivals.get(name):
-                        use = ast.Ident(name).at(part.span)
-                        names.report_abstract_namesake(self._scope, use, rival)
-            for local in _list_bound(part):
-                if local.text in offered:
-                    names.report_abstract_namesake(self._scope, local, offered[local.text])
-
-    def _list_offered(self) -> Iterator[tuple[str, Node]]:
-        """Yield the abstract types and enum members, which a mapping sees beside the concrete names."""
-        for name in self._list_declared(*_TYPES):
-            declared = self._abstract.declared[name].node
-            if not is_prelude(declared.span.source):
-                yield name, declared
-            if isinstance(declared, ast.Enum):
-                yield from ((member.name.text, member) for member in declared.members)
-
-    def _find_rival(self, name: str, abstract: Node) -> Node | None:
-        """Return the concrete declaration that would fit where an abstract constructor is meant."""
-        concrete = self._scope
-        twin = concrete.declared[name].node if name in concrete.declared else None
-        if getattr(abstract, "fields", ()):
-            if isinstance(twin, ast.Message):
-                return twin
-            functions = concrete.functions_named.get(name, ())
-            return next((found for found in functions if not is_prelude(found.span.source)), None)
-
-        if isinstance(twin, ast.Const):
-            of = constants.constant(concrete, name).type
-        elif isinstance(twin, ast.Variable):
-            of = variables.shared(concrete, name).type
-        else:
-            return None
-        content = of.of if isinstance(of, t.Option) else of
-        return twin if isinstance(content, t.Enum | t.Message) else None
-
-    def _collect_namesakes(self) -> None:
-        """Repeat the search until it finds no more, because a default that names a namesake differs too."""
-        while len(found := dict(self._find_namesakes())) > len(self._namesakes):
-            self._namesakes = found
-
-    def _find_namesakes(self) -> Iterator[tuple[str, Node]]:
-        """Yield each type or variant that is known to differ, with the concrete declaration of its type."""
-        concrete = self._scope
-        for name in self._list_declared(*_TYPES):
-            twin = concrete.declared.get(name)
-            if twin is None or not isinstance(twin.node, ANY):
-                continue
-            if name in self._abstract.types:
-                is_same = retype(self._abstract.types[name], self._roles) == concrete.types.get(
-                    name
-                )
-            else:  # it has type parameters
-                is_same = self._abstract.declared[name].node == twin.node
-            if not is_same:
-                yield name, twin.node
-
-            for constructor in self._list_differing_defaults(name):
-                yield name, twin.node
-                yield constructor, twin.node
-
-    def _list_differing_defaults(self, name: str) -> Iterator[str]:
-        """Yield a record, or the variants of an enum, if the two specs differ only in their defaults."""
-        for key, fields in self._abstract.fields.items():
-            twin = self._scope.fields.get(key)
-            is_record = key.partition("<")[0] == name
-            if twin is None or not (is_record or key.rpartition(".")[0] == name):
-                continue
-            if retype(tuple(fields.types.items()), self._roles) != tuple(twin.types.items()):
-                continue  # the expected type tells them apart
-            is_alike = all(map(self._reads_alike, fields.defaults.values()))
-            if fields.defaults != twin.defaults or not is_alike:
-                yield name if is_record else key.rpartition(".")[2]
-
-    def _reads_alike(self, default: ast.Expr) -> bool:
-        """Does an abstract default keep its meaning among the concrete names? If not, it does not apply."""
-        concrete = self._scope
-        abstract = self._abstract
-        for name in (part.text for part in inside(default) if isinstance(part, ast.Ident)):
-            if name in self._namesakes:
-                is_alike = False
-            elif name in abstract.constants:
-                is_alike = abstract.constants[name] == concrete.constants.get(name)
-            elif name in abstract.types and name in concrete.types:
-                is_alike = abstract.types[name] == concrete.types[name]
-            else:
-                functions = concrete.functions_named.get(name, ())
-                is_of_library = all(is_prelude(function.span.source) for function in functions)
-                is_alike = is_of_library and name not in concrete.declared
-            if not is_alike:
-                return False
-        return True
-
-    def _import_type(self, scope: Scope, name: str) -> None:
-        """Add an abstract type and its members to a scope, whose own declarations take precedence."""
-        of = retype(self._abstract.types.get(name), self._roles)
-        if of is None or of == scope.types.get(name):
-            return
-        if name not in scope.declared:
-            scope.declared[name] = self._abstract.declared[name]
-            new_name = name
-        elif isinstance(of, t.Enum):  # its members are needed all the same
-            new_name = own(name)
-        else:
-            return
-
-        scope.types[new_name] = of
-        for member, enums in self._abstract.members.items():
-            added = [(new_name, number) for enum, number in enums if enum == name]
-            scope.members[member] = [*scope.members.get(member, ()), *added]
-
-
-def _list_bound(node: Node) -> tuple[ast.Ident, ...]:
-    """Return the locals that one node of an expression declares."""
-    match node:
-        case ast.Binder(bound):
-            return bound
-        case ast.LocalValue(name) | (BoundName() as name):
-            return (name,)
-    return ()
 
 
 def _join_name(name: ast.Dotted) -> str:

@@ -17,7 +17,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
-from dsmc.ir.names import numbered, own, split_qualified, written
+from dsmc.ir.names import numbered, split_qualified, written
 from dsmc.ir.protocol import LabelTest, Proc
 from dsmc.ir.system import EventDecl, Function, Param, Variable
 from dsmc.ir.types import Type
@@ -45,6 +45,7 @@ class Corrected(enum.Enum):
     ABSTRACT_FIELDS = enum.auto()
     SCENARIO_NAMESAKE = enum.auto()
     NESTED_PARAMETER = enum.auto()
+    OTHER_SPEC = enum.auto()
 
 
 class Env(Frozen):
@@ -102,12 +103,26 @@ class Fields(Frozen):
     """
 
     types: dict[str, Type]
-    defaults: dict[str, ast.Expr]
+    defaults: dict[str, ast.Expr | x.Lit]
     given: dict[str, Type | int]
+
+    def has_parts(self, parts: Iterable[tuple[str, Type]]) -> bool:
+        """Return whether these are its names and types. A type of another spec may have only its name."""
+        return list(self.types.items()) == list(parts)
 
 
 #: Of the records of the language nothing is declared.
 NO_FIELDS = Fields({}, {}, {})
+
+
+class Visible(Frozen):
+    """The top-level names that some text sees. A refinement mapping sees more than the rest of its spec."""
+
+    declared: dict[str, Declared]
+    types: dict[str, Type]
+    members: dict[str, list[tuple[str, int]]]
+    #: In a mapping, the fields of the abstract records and variants. Their defaults are literals.
+    abstract_fields: dict[str, Fields]
 
 
 class Scope:
@@ -116,19 +131,19 @@ class Scope:
     def __init__(self, problems: Problems, forgiven: frozenset[str]) -> None:
         self.problems = problems
         self.forgiven = forgiven  # names of which a mistake was reported: never "unknown"
-        self.declared: dict[str, Declared] = {}
+        self._own = self._visible = Visible({}, {}, {}, {})
         #: The names that only a component's own code should use, with the place of that code.
         self.internals: dict[str, Span] = {}
         #: For each imported file, the files that it does not import. It shares their top level all the same.
         self.unseen_files: dict[Source, frozenset[Source]] = {}
-        self.members: dict[str, list[tuple[str, int]]] = {}  # enum member -> enums that have it
         self.role_members: dict[str, dict[str, Declared]] = {}
         self.constants: dict[str, x.Lit] = {}
         #: The place and the qualified name of each use of a constant, in order.
         self.constant_uses: dict[tuple[Span, str], None] = {}
         self.overrides: dict[str, ast.Expr | x.Lit] = {}
-        self.types: dict[str, Type] = {}
         self.functions: dict[str, Function] = {}
+        #: The type arguments of the instances of functions, by name. Two specs may name two types alike.
+        self.type_arguments: dict[str, list[dict[str, Type | int]]] = {}
         self.variables: dict[str, Variable] = {}
         self.procs: dict[str, Proc] = {}
         self.fields: dict[str, Fields] = {}  # of each record that was made, and each message
@@ -170,6 +185,26 @@ class Scope:
         self.corrected: set[Corrected] = set()
         self.busy: list[str] = []  # what is being checked, the innermost last
         self._used_names: set[str] = set()
+
+    @property
+    def declared(self) -> dict[str, Declared]:
+        """The top-level declarations."""
+        return self._visible.declared
+
+    @property
+    def types(self) -> dict[str, Type]:
+        """The named types that have been checked."""
+        return self._visible.types
+
+    @property
+    def members(self) -> dict[str, list[tuple[str, int]]]:
+        """For each member of an enum, the enums that have it, with its number there."""
+        return self._visible.members
+
+    @property
+    def is_in_mapping(self) -> bool:
+        """Whether the text that is being checked is that of a refinement mapping."""
+        return self._visible is not self._own
 
     # ------------------------------------------------------------ declaring
 
@@ -237,35 +272,51 @@ class Scope:
     def noted(self, name: str, written: Iterable[ast.Param], types: dict[str, Type]) -> None:
         """Note the fields of a record or a message."""
         defaults = {p.name.text: p.default for p in written if p.default is not None}
-        self.fields[name] = Fields(types, defaults, self.generics)
+        self.fields[name] = Fields(types, {**defaults}, self.generics)
 
     def find_fields(self, name: str, parts: tuple[tuple[str, Type], ...]) -> Fields:
         """Return the fields of the record or the variant that has a name and these `parts`.
 
         In a refinement mapping, an abstract one may have the name of a concrete one.
         """
-        fields = self.fields.get(name, NO_FIELDS)
-        abstract = self.fields.get(own(name))
-        if abstract is None or tuple(fields.types.items()) == parts:
+        fields = self.fields.get(name)
+        abstract = self._visible.abstract_fields.get(name)
+        if fields is None:
+            return abstract or NO_FIELDS
+        if abstract is None or fields.has_parts(parts):
             return fields
         self.corrected.add(Corrected.ABSTRACT_FIELDS)
         return abstract
 
     def has_abstract_namesake(self, name: str) -> bool:
         """Return whether, in a refinement mapping, both specs have a variant, with different fields."""
-        abstract = self.fields.get(own(name))
-        if abstract is None:
+        fields = self.fields.get(name)
+        abstract = self._visible.abstract_fields.get(name)
+        if fields is None or abstract is None:
             return False
-        return list(abstract.types.items()) != list(self.fields[name].types.items())
+        return not fields.has_parts(abstract.types.items())
 
     @contextmanager
     def with_generics(self, given: dict[str, Type | int]) -> Iterator[None]:
-        """Check something with its type parameters bound."""
-        outer, self.generics = self.generics, given
+        """Check the text of another declaration, with its type parameters bound.
+
+        It sees only the names of its own spec, even if a refinement mapping uses it.
+        """
+        outer = self.generics, self._visible
+        self.generics, self._visible = given, self._own
         try:
             yield
         finally:
-            self.generics = outer
+            self.generics, self._visible = outer
+
+    @contextmanager
+    def checking_mapping(self, visible: Visible) -> Iterator[None]:
+        """Check the text of a refinement mapping, which also sees abstract names."""
+        self._visible = visible
+        try:
+            yield
+        finally:
+            self._visible = self._own
 
     def _may_suggest(self, name: str, at: Span) -> bool:
         """Generated names are never suggested, and a component's internals only in its own code."""

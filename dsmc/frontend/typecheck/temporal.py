@@ -11,6 +11,7 @@ from functools import reduce
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import binding, expressions, traffic
 from dsmc.frontend.typecheck.conversion import POISON
@@ -96,19 +97,25 @@ class _Each(Frozen):
 
 def _quantified(scope: Scope, written: ast.Quantified, env: Env) -> Formula:
     binders, inner = binding.bind(scope, written.binders, None, env)
-    body = formula(scope, written.body, inner)
+    return unroll(scope, written.word, binders, formula(scope, written.body, inner), written.span)
+
+
+def unroll(
+    scope: Scope, word: str, binders: tuple[x.Binder, ...], body: Formula, span: Span
+) -> Formula:
+    """Write out `forall` or `exists`, which is the `word`, for each choice of values."""
     if any(isinstance(binder.type, t.Unknown) for binder in binders):
         return f.Now(POISON)
     try:
-        each = _Each(written.word == "forall", tuple(_widen(b, binders) for b in binders), body)
+        each = _Each(word == "forall", tuple(_widen(b, binders) for b in binders), body)
         found = _instances(each, World(scope.functions))
     except (RangeError, KeyError, TypeError):
         found = []
     if found and len(found) <= MOST:
-        return reduce(f.Both if written.word == "forall" else f.Either, found)
+        return reduce(f.Both if word == "forall" else f.Either, found)
     scope.problems.add(
-        "D603", written.span,
-        f"cannot unroll this `{written.word}`: its domain must have 1 to {MOST} values and must not"
+        "D603", span,
+        f"cannot unroll this `{word}`: its domain must have 1 to {MOST} values and must not"
         " depend on the state",
         help="quantify over a whole type, and filter with `where` or `implies`",
     )  # fmt: skip

@@ -38,6 +38,7 @@ from dsmc.traces.record.in_flight import get_first_lane, list_in_flight
 
 _PLAIN = (y.Kind.ACTION, y.Kind.REQUEST, y.Kind.TIMEOUT)
 _OF_PROCESS = (y.Kind.STEP, y.Kind.HANDLER, y.Kind.TIMEOUT)
+_NAMED = (y.Construct.OTHER, y.Construct.START)
 #: What a script calls a fault, where that is not its title.
 _CALLED = {
     "turns byzantine": BYZANTINE,
@@ -310,11 +311,13 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
     if line.role and line.role not in roles and not is_of_host:
         return _is_global_tick(line, origin)
     title = "" if origin.labels else origin.text
+    # An outage that interrupts several nodes is a step of its own, and no variant of one of theirs.
+    is_outage = origin.is_interrupted and not origin.node
     # Faults derive these variants from the node's own steps.
     is_variant = origin.is_interrupted or origin.fault in (MUTATE, *THROWING)
-    # An action may be named like a fault or a recovery, and a crash can also interrupt a restart.
-    is_written = origin.written_kind in _PLAIN or is_variant
-    is_plain = is_written and origin.construct is not y.Construct.RESTART and title == line.name
+    # An action may be named like a fault, a recovery or a step of a process, which a crash can interrupt too.
+    is_written = origin.written_kind in _PLAIN or (is_variant and not is_outage)
+    is_plain = is_written and origin.construct in _NAMED and title == line.name
     is_named_action = is_plain or origin.starts == line.name
     match line.sort:
         case "action":
@@ -327,7 +330,7 @@ def may_fit(line: y.Take, action: y.Action) -> bool:
             )
             return is_code and line.name in ("", *origin.starts_at)
         case _ if origin.is_interrupted and line.name in ("crash", "outage"):
-            return title == line.name  # as for an outage that interrupts several nodes
+            return is_outage and title == line.name
         case _ if is_named_action and line.name != "timeout":
             return False
         case _:

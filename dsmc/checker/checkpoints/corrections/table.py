@@ -658,4 +658,14 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a role did not get an instance that named it by an alias, or that it named in a case or a type",
         spellings.names_host_indirectly,
     ),
+    Correction(
+        "names-of-other-spec",
+        "`refines` read a function or a default of one spec among the names of the other",
+        spellings.shares_name_with_other_spec,
+    ),
+    Correction(
+        "misread-names",
+        "a local named like a built-in type, a second `_` or a library overload changed what code meant",
+        spellings.declares_misread_name,
+    ),
 )

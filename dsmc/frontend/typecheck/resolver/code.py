@@ -28,12 +28,14 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
 from dsmc.frontend.typecheck.resolver.patterns import PatternResolver
 from dsmc.frontend.typecheck.resolver.resolution import Clash, list_items
 from dsmc.frontend.typecheck.resolver.uses import UseResolver, split_words
+from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, Takes
 
 #: What the path in a scenario or after `by action` can begin with.
 _PATH_HEADS = ast.Role | ast.Message | ast.Const | ast.Use | STEPS
+_WITH_TYPE_PARAMETERS = GENERIC | ast.Object | ast.Function | ast.Procedure
 #: What a fault's target can be. A label may have the name of any other declaration.
 _STRUCK = {
     Takes.ROLE: ast.Role,
@@ -74,7 +76,7 @@ class CodeResolver(UseResolver):
             case ast.Name() | ast.Member():
                 self.use_value(node, names)
             case ast.TypeName(name):
-                self.use(name, names)
+                self._visit_type_name(name, names)
             case ast.Binary(left, _, right):
                 self.visit(left, names)
                 self.visit(right, names)
@@ -86,6 +88,15 @@ class CodeResolver(UseResolver):
                 pass
             case _:
                 self._visit_references(node, names)
+
+    def _visit_type_name(self, name: ast.Ident, names: Namespace) -> None:
+        """A local value does not hide a built-in type, and the type is no use of that local."""
+        found = names.find(name.text, ANY)
+        is_value = (
+            found and found[0].is_local and not isinstance(found[0].parent, _WITH_TYPE_PARAMETERS)
+        )
+        if not (is_value and name.text in BUILT_IN_TYPES):
+            self.use(name, names)
 
     def _visit_all(self, nodes: Iterable[Node | None], names: Namespace) -> None:
         for node in nodes:
@@ -456,7 +467,7 @@ class CodeResolver(UseResolver):
         """The built-in objects, such as `commit`, are no names that a declaration could hide."""
         name = of.name if isinstance(of, ast.TypeName) else of
         text = name.text if isinstance(name, ast.Ident) else getattr(of, "name", "")
-        if isinstance(text, str) and names.find(text, ast.Object):
+        if isinstance(text, str) and self.resolution.top.find(text, ast.Object):
             self.use_text(name, text, names, ast.Object)
         self._visit_all(getattr(of, "arguments", ()), names)
 

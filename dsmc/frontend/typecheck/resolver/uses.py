@@ -105,15 +105,17 @@ class UseResolver(ABC):
     def _replaces_built_in(self, found: Declaration, word: ast.Ident, kinds: Any) -> bool:
         """Is it a built-in name in an imported file, and was it `found` in a file that this does not import?
 
-        For a function, a procedure or a variant, only types can tell whether it is taken.
+        For a function, a procedure, or a variant named like `max`, only types can tell whether it is taken.
         """
         if found.home is not self.resolution.top:
             return False
-        if isinstance(found.node, ast.Function | ast.Procedure | ast.Variant):
+        if isinstance(found.node, ast.Function | ast.Procedure):
             return False
 
         name = word.text
-        if kinds is CALLED:
+        if isinstance(found.node, ast.Variant) and kinds is CALLED:
+            is_built_in = name in BUILT_IN and (Form.FUNCTION, name) not in WRITTEN
+        elif kinds is CALLED:
             is_built_in = name in BUILT_IN or bool(self.resolution.clocks.find(name, kinds))
         elif kinds is GENERIC:
             is_built_in = name in _BUILT_IN_GENERIC or bool(

@@ -19,6 +19,7 @@ from dsmc.frontend.syntax.pattern_names import list_pattern_names
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import DATA, Declaration
+from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
 from dsmc.frontend.typecheck.scope import Corrected
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
@@ -168,6 +169,11 @@ def maps_to_namesake(job: Job, _: System) -> bool:
     return _has(job, Corrected.ABSTRACT_FIELDS)
 
 
+def shares_name_with_other_spec(job: Job, _: System) -> bool:
+    """Return whether the code of a refining or an abstract spec uses a name that the other one could take."""
+    return _has(job, Corrected.OTHER_SPEC)
+
+
 def scripts_namesake(job: Job, _: System) -> bool:
     """Return whether a scenario names a parameter like another local, or a fault like an action."""
     return _has(job, Corrected.SCENARIO_NAMESAKE)
@@ -292,6 +298,26 @@ def names_host_indirectly(job: Job, _: System) -> bool:
 
 def _list_own_nodes(job: Job) -> list[Node]:
     return [node for parsed in list_own_files(job) for node in inside(parsed.file)]
+
+
+def declares_misread_name(job: Job, _: System) -> bool:
+    """Return whether a spec has one of three names that changed other code.
+
+    They are a local like a built-in type, a function like one of the clocks, and two `_` of an action.
+    """
+    of_clocks = resolve(job.files).clocks.table
+    for found in _list_declarations(job):
+        if is_prelude(found.place.source):
+            continue
+        if found.is_local and found.name in BUILT_IN_TYPES:
+            return True
+        if isinstance(found.node, ast.Function) and found.name in of_clocks:
+            return True
+        if isinstance(found.node, ast.Action | ast.Timeout):
+            parameters = [name.text for binder in found.node.binders for name in binder.names]
+            if parameters.count("_") > 1:
+                return True
+    return False
 
 
 def _list_declarations(job: Job) -> set[Declaration]:
