@@ -7,7 +7,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import check
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.static_warnings import estimate_warnings
-from dsmc.ir.faults import FAULTS, TORN, Takes
+from dsmc.ir.faults import FAULTS, SEPARATELY, TORN, Takes
 
 STORAGE = ("stable", "buffered", "ghost")
 FAIRNESS = ("fair", "strong fair")
@@ -140,7 +140,7 @@ def list_for_faults():
             limited = limited.replace(
                 "faults { outage R", "role S { var w: bool }\nfaults { outage R, S"
             )
-        modifiers = [word for word in form.words if word != TORN]  # that one states the default
+        modifiers = [word for word in form.words if word not in (TORN, SEPARATELY)]  # the defaults
         yield limited, "", [*modifiers, *groups, *conditions]
         yield FAULTY + f"faults {{ {line} at most @ }}", "1", ["2"]
         if form.takes is Takes.MESSAGE:
@@ -155,7 +155,8 @@ def list_diagnosed():
     for storage in ("volatile", "buffered"):
         yield "@ v: bool", "var", storage, "D840"
         yield "component C { shared @ n: bool }\nrole R { use c: C }", "var", storage, "D840"
-        yield "role R { @ v: bool\non crash { v := true } }" + RESTART, "stable", storage, "D840"
+    for survives in ("stable", "buffered"):  # a crash may keep an unsynced write
+        yield "role R { @ v: bool\non crash { v := true } }" + RESTART, survives, "volatile", "D840"
     yield "role R { @ timer t: 0..1 }", "", "buffered", "D102"
     in_hook = "role R { var v: bool\nproc p() { v := true }\non crash { p() }\n@ }" + RESTART
     yield in_hook, "action a { p() }", "", "D840"
@@ -192,7 +193,7 @@ def list_diagnosed():
     handled = component.replace("@", "") + "role R { use c: C\non c.f() @ { v := true } }"
     yield from ((handled, "", clause, "D214") for clause in ("when w", "from R"))
     pair = "component C { callback f(a: bool, b: bool)\naction a { f(true, false) } }\n"
-    yield pair + "role R { use c: C\non c.f(k, @) { skip } }", "_", "k", "D840"
+    yield pair + "role R { use c: C\non c.f(k, @) { skip } }", "_", "k", "D203"
     sides = "component C<A, B> { role A { var v: bool }\nrole B { action a { skip } } }\n"
     yield sides + "role R { use c: C<R, S> }\nrole S { @ }", "use c: C<R, S>", "", "D840"
     yield "component C { action a { skip } }\nuse c: C\n@", "role R {}", "", "D840"

@@ -42,12 +42,13 @@ SENDER = "role B { on start { send M to A } }\n"
         ("punctual process { sleep 2; finish() }", "faults { restart A at most 1 }", LATE),
         ("punctual process { sleep 2; finish() }", "faults { crash A at most 1 }", {2}),
         ("punctual process { sleep 2; finish() }; on start { open := true }", "", {2}),
-        ("on start { sleep 2; finish() }", "", {2}),
+        ("punctual on start { sleep 2; finish() }", "", {2}),
+        ("on start { sleep 2; finish() }", "", LATE),
         ("action go when done == none { sleep 2; finish() }", "", LATE),
         ("timeout go when done == none { sleep 2; finish() }", "", LATE),
         ("on M { sleep 2; finish() }", SENDER, LATE),
         (
-            "start { send M to A }; on M { sleep 2; finish() }",
+            "start { send M to A }; punctual on M { sleep 2; finish() }",
             "network fifo delay at most 1",
             {2, 3},
         ),
@@ -92,8 +93,8 @@ SENDER = "role B { on start { send M to A } }\n"
             SENDER.replace("B", "B[2]"),
             {2},
         ),
-        # Constants turn the forms off, but code that no run reaches still counts.
-        ("punctual process { if N > 0 { sleep N }; finish() }", "const N = 0", {0, 1, *LATE}),
+        # Only the word makes a thread punctual, whether or not it reaches a `sleep`.
+        ("punctual process { if N > 0 { sleep N }; finish() }", "const N = 0", {0}),
         (
             "proc nap(n: 0..1) { if n > 0 { sleep n } }; process { nap(0); finish() }",
             "",
@@ -103,7 +104,7 @@ SENDER = "role B { on start { send M to A } }\n"
         (
             "punctual process { if N > 0 { sleep N }; finish() }",
             "const N = 0; faults { misconfigure N in 0..1 at most 1 }",
-            {0, 1, *LATE},
+            {0, 1},
         ),
     ],
 )
