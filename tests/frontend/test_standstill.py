@@ -13,7 +13,7 @@ from tests.support.meaning.sample import open_text
 THREAD = """role A {
   var x: bool; var y: 0..3; var m: mutex; timer left: 0..2 = 2
   timeout t { x := true }
-  process { %s }
+  punctual process { %s }
 }"""
 SYNCHRONOUS = """message Try synchronous; message No synchronous
 role A { punctual process { loop { send Try to B; receive { No {} timeout after 2 {} } } } }

@@ -127,7 +127,8 @@ CLAIMS = {
         quiescent goes { 1 not in kv.values }""",
     ),
     "prompt expiry": (
-        f"const TTL = 2; const PROMPT_EXPIRY = true; const UNKNOWN_OUTCOMES = 1; {VERSIONS}",
+        "const TTL = 2; const PROMPT_EXPIRY = true; const UNKNOWN_OUTCOMES = 1;"
+        f" const RESENDS = false; {VERSIONS}",
         """init { kv.values[2] := 1 }
         role A {
           var is_done: bool
