@@ -39,6 +39,8 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
     of = expressions.infer(scope, e.of, env)
     if e.name.text != "len":
         of = as_only_node(of)
+    elif _report_variable_like_length(scope, of, e.name):
+        return POISON
     match of.type:
         case t.Unknown():
             return POISON
@@ -77,6 +79,21 @@ def member(scope: Scope, e: ast.Member, env: Env, hint: Type | None) -> x.Expr:
         e.name.text, e.name.span, what, known, few=isinstance(of.type, t.Record), help=help
     )
     return POISON
+
+
+def _report_variable_like_length(scope: Scope, of: x.Expr, name: ast.Ident) -> bool:
+    """Report `T.len` in a component if the only node of `T` has the component's variable `len`."""
+    role = as_only_node(of).type
+    if not (isinstance(name, FieldOrVariable) and isinstance(role, t.Role)):
+        return False
+    variable = variables.of_role(scope, role, name.variable)
+    if variable is None or of.type == role:
+        return False
+    notes = (Note(variable.span, "declared here"),)
+    label = f"it is the number of nodes, and also a variable of the only `{role.name}`"
+    help = "rename the variable"
+    scope.problems.add("D219", name.span, "`len` is ambiguous", label=label, help=help, notes=notes)
+    return True
 
 
 def _check_hidden_built_in(scope: Scope, of: t.Role | t.NodeId, name: FieldOrVariable) -> None:

@@ -434,8 +434,7 @@ def _restrict_to_senders(
 
 
 def _is_majority(count: ast.Count) -> bool:
-    number = count.number
-    return isinstance(number, ast.Name) and ir_names.written(number.ident.text) == "majority"
+    return count.number == ast.Name(ast.Ident("majority"))
 
 
 def _threshold(scope: Scope, count: ast.Count, pattern: s.Pattern, size: int, env: Env) -> x.Expr:

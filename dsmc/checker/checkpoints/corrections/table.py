@@ -668,4 +668,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a local named like a built-in type, a second `_` or a library overload changed what code meant",
         spellings.declares_misread_name,
     ),
+    Correction(
+        "built-ins-of-components",
+        "a component took its process for the word `majority`, or a role's function for a built-in method",
+        spellings.hides_built_in_from_component,
+    ),
 )

@@ -217,6 +217,14 @@ class Copier:
         )
         return any(rival not in reference.declarations for rival in rivals)
 
+    def _has_rival_in_any_role(self, method: ast.Ident) -> bool:
+        """Could a role's function take the place of a built-in method in a component?
+
+        The receiver may be a node of a role that does not use the component.
+        """
+        is_built_in = self.instance is not None and method.text in BUILT_IN_CALLS
+        return is_built_in and method.text in self.resolution.members
+
     def _copy_member(self, e: ast.Member, *, is_called: bool) -> ast.Expr:
         """Copy `a.b`. The names of instances become part of the name of their member."""
         if qualified := self.get_reference(e):
@@ -247,7 +255,9 @@ class Copier:
             name = self._copy_variable(e, text) if self.instance else name
         elif text != name.text:
             name = replace(name, text=text)
-        elif not reference.names(ast.Variant) and self._has_unseen_rival(name, reference):
+        elif not reference.names(ast.Variant) and (
+            self._has_unseen_rival(name, reference) or self._has_rival_in_any_role(name)
+        ):
             # The suffix keeps a component from calling the functions of a node.
             name = _restrict(name, reference, has_suffix=self.instance is not None)
         elif _hides_function(name, reference):

@@ -13,7 +13,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
-from dsmc.frontend.typecheck.expansion.markers import JointMember
+from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName, JointMember
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
 from dsmc.frontend.typecheck.resolver.namespaces import STEPS, Namespace
@@ -507,11 +507,16 @@ def _relocate_step(step: Any, callback_places: dict[str, Span], default: Span) -
 
 
 def _relocate(node: Any, span: Span) -> Any:
-    """Return the code as if all of it were written at `span`."""
+    """Return the code as if it were written at `span`.
+
+    The names in a pattern or after `catch` stay, because their doubts depend on their text and their file.
+    """
     if isinstance(node, tuple):
         return tuple(_relocate(part, span) for part in node)
-    if not isinstance(node, Node):
+    if not isinstance(node, Node) or isinstance(node, BoundName | CaseName):
         return node
+    if isinstance(node, ast.Catch):
+        return ast.Catch(node.errors, _relocate(node.body, span)).at(span)
     fields = [_relocate(getattr(node, field), span) for field in node._fields]
     return type(node)(*fields).at(span)
 

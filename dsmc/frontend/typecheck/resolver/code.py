@@ -191,23 +191,27 @@ class CodeResolver(UseResolver):
 
     def _visit_count(self, count: ast.Count, names: Namespace) -> None:
         """The words for the size of a quorum are keywords, so no value may have their names there."""
-        self.visit(count.number, names)
         if count.number is None:
             word = "all" if count.is_all else "quorum"
         elif count.number == ast.Name(ast.Ident("majority")):
             word = "majority"
         else:
+            self.visit(count.number, names)
             return
-        self._check_keyword(word, count.span, names, DATA | ast.Function | ast.Process)
+        if self._check_keyword(word, count.span, names, DATA | ast.Function | ast.Process):
+            self.visit(count.number, names)  # the edit that mends the error renames this use too
 
-    def _check_keyword(self, word: str, place: Span, names: Namespace, kinds: Any) -> None:
-        """Report a keyword that stands where a visible declaration of its name could stand too."""
+    def _check_keyword(self, word: str, place: Span, names: Namespace, kinds: Any) -> bool:
+        """Report a keyword where a visible declaration could stand too. Return whether it is ambiguous."""
+        is_ambiguous = False
         for namesake in names.find(word, kinds):
             if getattr(namesake.node, "parameters", ()):
                 continue  # a call would have arguments
             if isinstance(namesake.node, ast.Process) and namesake.node.count is None:
                 continue  # the number of its only thread is 0, which is no size
             self.resolution.clashes.append(Clash(namesake, None, place))
+            is_ambiguous = True
+        return is_ambiguous
 
     def _visit_leads_to(
         self, trigger: ast.Expr, goal: ast.Expr, names: Namespace, region: Span
@@ -320,7 +324,7 @@ class CodeResolver(UseResolver):
     def _visit_call(self, call: ast.Call, names: Namespace) -> None:
         """The argument of `at`, `enabled` and `finished` is no value, unless they are the spec's own."""
         match call.function, call.arguments:
-            case ast.Member(of, ast.Ident("at") as at), (label,) if self._is_label(label, names):
+            case ast.Member(of, ast.Ident("at") as at), (label,) if self._takes_label(call, names):
                 if self.use_enum_member(self.use_value(of, names), at):
                     self.visit(label, names)
                 else:
@@ -357,9 +361,12 @@ class CodeResolver(UseResolver):
         namesakes = (*names.list_visible(name), *self.resolution.members.get(name, ()))
         return any(isinstance(found.node, ast.Function) for found in namesakes)
 
-    def _is_label(self, e: Node, names: Namespace) -> bool:
-        """Is it a bare name, or one that only instances qualify?"""
-        words = _list_words(e)
+    def _takes_label(self, call: ast.Call, names: Namespace) -> bool:
+        """Is the `x` of `p.at(x)` spelt like a label, and `at` no member of an instance?"""
+        assert isinstance(call.function, ast.Member)
+        if self.list_instance_path(call.function, names):
+            return False
+        words = _list_words(call.arguments[0])
         instances, _ = self._follow_instances(words[:-1], names)
         return len(instances) == len(words) - 1
 

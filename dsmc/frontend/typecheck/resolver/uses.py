@@ -170,6 +170,21 @@ class UseResolver(ABC):
 
     def _use_member(self, e: ast.Member, names: Namespace, kinds: Any) -> Reference:
         """Resolve `a.b`, where `a` is an instance, an enum, a node or any other value."""
+        if path := self.list_instance_path(e, names):
+            first = strip_members(e, len(path) - 1)
+            if isinstance(first, ast.Member):
+                self.visit(first.of, names)
+            reference, _ = self.use_path(path, names, kinds)
+            self.resolution.references[id(e)] = reference
+            return reference
+
+        qualifier = self.use_value(e.of, names)
+        if not (self.use_enum_member(qualifier, e.name) or qualifier.names(ast.History)):
+            self._use_selector(e, names, kinds)
+        return Reference()
+
+    def list_instance_path(self, e: ast.Member, names: Namespace) -> list[ast.Ident]:
+        """Return the words `db.rows` of `db.rows` or `p.db.rows`, or none if no instance qualifies `e`."""
         words = [e.name]
         receiver = e.of
         while isinstance(receiver, ast.Member):
@@ -179,22 +194,14 @@ class UseResolver(ABC):
         if isinstance(receiver, ast.Name):
             instances, _ = self._follow_instances([receiver.ident, *words[:-1]], names)
             if len(instances) == len(words):
-                return self._use_qualified(e, [receiver.ident, *words], names, kinds)
-        for start in range(len(words) - 1):  # as in `p.db.rows`, with the longest path first
+                return [receiver.ident, *words]
+        for start in range(len(words) - 1):  # the longest path comes first
             path = words[start:]
             instances, members = self._follow_instances(path[:-1], names)
-            if (
-                len(instances) == len(path) - 1
-                and members
-                and members.find_own(e.name.text, PER_NODE)
-            ):
-                self.visit(strip_members(e, len(path)), names)
-                return self._use_qualified(e, path, names, kinds)
-
-        qualifier = self.use_value(e.of, names)
-        if not (self.use_enum_member(qualifier, e.name) or qualifier.names(ast.History)):
-            self._use_selector(e, names, kinds)
-        return Reference()
+            is_complete = len(instances) == len(path) - 1
+            if is_complete and members and members.find_own(e.name.text, PER_NODE):
+                return path
+        return []
 
     def use_enum_member(self, qualifier: Reference, name: ast.Ident) -> bool:
         """Resolve the word after a dot as a member of the enum before it. Return False if it is none."""
@@ -202,13 +209,6 @@ class UseResolver(ABC):
         if variants:
             self.resolution.references[id(name)] = Reference(variants, qualifier.instances)
         return bool(variants)
-
-    def _use_qualified(
-        self, e: ast.Member, path: list[ast.Ident], names: Namespace, kinds: Any
-    ) -> Reference:
-        reference, _ = self.use_path(path, names, kinds)
-        self.resolution.references[id(e)] = reference
-        return reference
 
     def _use_variant(self, enum: Reference, name: ast.Ident) -> tuple[Declaration, ...]:
         """Resolve the `red` of `Color.red`. Return nothing if the enum has no such member."""

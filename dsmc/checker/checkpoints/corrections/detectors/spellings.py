@@ -320,6 +320,21 @@ def declares_misread_name(job: Job, _: System) -> bool:
     return False
 
 
+def hides_built_in_from_component(job: Job, _: System) -> bool:
+    """Return whether a component has a process `majority`, or calls a method that a role redeclares."""
+    own_nodes = _list_own_nodes(job)
+    components = (node for node in own_nodes if isinstance(node, ast.Component))
+    declared = resolve(job.files).members
+    for node in (node for component in components for node in inside(component)):
+        match node:
+            case ast.Process(ast.Ident("majority")):
+                return True
+            case ast.Call(ast.Member(_, ast.Ident("finished" | "suspects" as method))):
+                if method in declared:
+                    return True
+    return False
+
+
 def _list_declarations(job: Job) -> set[Declaration]:
     return {found for word in resolve(job.files).occurrences for found in word.declarations}
 

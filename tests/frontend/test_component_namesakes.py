@@ -1,0 +1,98 @@
+"""A name in a component means what it would mean in a role, whatever else has that name."""
+
+import pytest
+
+from tests.support.common import words
+from tests.support.name_errors import is_corrected, list_errors
+
+pytestmark = pytest.mark.verdicts
+
+CORRECTION = "built-ins-of-components"
+
+
+def test_the_length_of_an_only_node_is_not_taken_for_its_variable(spec, checked):
+    text = """component C<T> { var NAME: 0..3 = 3
+      invariant i { T.NAME < 3 } }
+    role R[SIZE] { use c: C<R> }"""
+    of_one = text.replace("SIZE", "1")
+    assert words(checked(of_one.replace("NAME", "size"))) == {"c.i": "violated"}
+    assert [error.code for error in list_errors(spec, of_one.replace("NAME", "len"))] == ["D219"]
+    assert words(checked(text.replace("SIZE", "2").replace("NAME", "len"))) == {"c.i": "holds"}
+
+
+@pytest.mark.parametrize(
+    "members",
+    [
+        "process waiter",
+        "process majority",
+        "fun majority(n: 0..3) = n; process",
+        "enum Rule { majority }; process",
+    ],
+)
+def test_majority_is_a_keyword_beside_a_namesake_that_is_no_size(spec, checked, members):
+    text = """message M
+    component C { var got: bool = false
+      MEMBERS { receive majority of M { got := true } } }
+    role S[3] { on start when self.index == 0 { send M to R } }
+    role R { use c: C }
+    reachable r { R.c.got }""".replace("MEMBERS", members)
+    assert words(checked(text))["r"] == "unreachable"
+    assert is_corrected(spec(text), CORRECTION) == (members == "process majority")
+
+
+@pytest.mark.parametrize("name", ["other", "suspects"])
+def test_no_role_replaces_a_built_in_method_in_a_component(spec, checked, name):
+    text = """detector perfect
+    component C<T> { invariant i { forall p in T: not p.suspects(self) } }
+    role R { use c: C<S>; action a { skip } }
+    role S { fun NAME(n: R) = false; action b { skip } }
+    faults { crash R at most 1 }""".replace("NAME", name)
+    assert words(checked(text)) == {"c.i": "violated"}
+    assert is_corrected(spec(text), CORRECTION) == (name == "suspects")
+
+
+@pytest.mark.parametrize("receiver", ["c", "self.c", "R.1.c"])
+def test_the_function_at_of_an_instance_takes_no_label(checked, receiver):
+    text = """component C { var v: 0..1 = 1; fun at(k: 0..1) = v == k }
+    role R { use c: C
+      invariant i { forall k in 1..1: not RECEIVER.at(k) } }"""
+    assert words(checked(text.replace("RECEIVER", receiver))) == {"i": "violated"}
+
+
+#: Code that takes `ok` for a member of the nested instance's enum, and the doubt about it.
+DOUBTFUL = {
+    "D828": "on inner.M(ok) { done := true }",
+    "D829": "action a { try { inner.fail() } catch ok { skip }; done := true }",
+}
+
+
+@pytest.mark.parametrize("hide", ["", "hide z"])
+@pytest.mark.parametrize("code", DOUBTFUL)
+def test_hide_keeps_the_doubts_about_a_name(spec, run_dsmc, code, hide):
+    spec(
+        """component I { enum E { ok, bad }
+        message M(e: E)
+        atomic proc fail() { throw ok }
+        on start { send M(bad) to self } }""",
+        "inner.dsm",
+    )
+    own_enum = "enum F { ok }" if code == "D829" else ""
+    text = f"""import "inner.dsm"
+    component C {{ use inner: I; var z: bool; var done: bool
+      {own_enum}
+      {DOUBTFUL[code]}
+      {hide} }}
+    role R {{ use c: C }}
+    invariant i {{ not R.c.z }}"""
+    result = run_dsmc("check", spec(text), "--threads", 1)
+    assert result.exit_code == 2
+    assert code in result.output
+
+
+def test_a_hidden_pattern_is_not_judged_by_the_name_of_its_instance(spec, run_dsmc):
+    text = """message M(v: 0..1)
+    component C { var z: bool; hide z
+      on M(v) { z := true } }
+    role R { use Inbox: C; on start { send M(0) to self } }
+    reachable r { R.Inbox.z }"""
+    assert run_dsmc("check", spec(text), "--threads", 1).exit_code == 0
