@@ -36,8 +36,4 @@ FAULTS = {
         f"{_CACHED}an_edit_to_any_file_is_noticed",
         Edit("checker.cache.records", "(source.name, source.text)", "source.name"),
     ),
-    "strict: a lenient pass is reused": Fault(
-        f"{_CACHED}no_cached_pass_hides_a_strict_failure",
-        Edit("checker.cache.records", "threads=0,", "threads=0, fail_on_caveats=False,"),
-    ),
 }
