@@ -80,7 +80,7 @@ class _TransactionReview(Flow[int]):
         self._events = {
             id(effect): effect.span
             for effect in analysis.list_effects()
-            if isinstance(effect, s.Event) and effect.method in _EFFECT_EVENTS
+            if isinstance(effect, s.Event) and effect.does(*_EFFECT_EVENTS)
         }
         self._effects: dict[int, Span] = {}
         #: The place of each event that may be lost, with that of an effect which would stay.

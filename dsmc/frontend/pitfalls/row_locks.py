@@ -73,7 +73,7 @@ def _notice_transactions(program: Program) -> Program:
     notices = tuple(s.Mark(s.NOTICE, (), database) for database in sorted(databases))
 
     def mark_send(statement: s.Statement) -> s.Block:
-        if isinstance(statement, s.Event) and statement.method == "send":
+        if isinstance(statement, s.Event) and statement.does("send"):
             return (s.Atomic(notices), statement)
         return (statement,)
 

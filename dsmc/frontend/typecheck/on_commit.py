@@ -71,8 +71,8 @@ def _is_allowed(scope: Scope, statement: s.Statement) -> bool:
     match statement:
         case s.Assign(place):
             return places.is_ghost(scope, place.value)
-        case s.Event(history, _, method):
-            return scope.histories[history].object == "saga" or method == "deliver"
+        case s.Event(history):
+            return scope.histories[history].is_saga or statement.does("deliver")
     return isinstance(statement, _HARMLESS)
 
 

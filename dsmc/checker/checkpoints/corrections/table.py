@@ -673,4 +673,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a component took its process for the word `majority`, or a role's function for a built-in method",
         spellings.hides_built_in_from_component,
     ),
+    Correction(
+        "operation-as-delivery",
+        "in a transaction, the operation `deliver` of a custom object waited for the commit",
+        spellings.names_operation_like_delivery,
+    ),
 )

@@ -103,7 +103,7 @@ class _Log:
         """Return code that makes the waiting deliveries of some transactions causes at their nodes."""
 
         def handle(event: s.Event) -> s.Block:
-            return (replace(event, method=HANDLE),) if event.method == "deliver" else ()
+            return (replace(event, method=HANDLE),) if event.does("deliver") else ()
 
         keys = notice.args[0] if notice.args else x.whole(self.key)
         return self._preview(keys, self._entries, handle, fresh)
@@ -194,7 +194,7 @@ class _Lowering:
 
     def _add_causes(self, statement: s.Statement) -> s.Block:
         """Let a `send` depend on the waiting deliveries of its node that other code may have noticed."""
-        if not isinstance(statement, s.Event) or statement.method != "send":
+        if not (isinstance(statement, s.Event) and statement.does("send")):
             return (statement,)
         analyses = (one for _, of_process in self._analysed.values() for one in of_process)
         noticed = {id(e) for one in analyses if not one.answers_wait for e in one.list_effects()}

@@ -467,6 +467,13 @@ def hides_built_in(job: Job, _: System) -> bool:
     return any(isinstance(node, _CALLABLE) and node.name.text in _BUILT_IN for node in nodes)
 
 
+def names_operation_like_delivery(job: Job, _: System) -> bool:
+    """Return whether a custom object has an operation `deliver`, in a spec that may have transactions."""
+    program = unchosen(job)
+    custom = (history for history in program.histories if history.definition is not None)
+    return bool(program.instances) and any(history.method("deliver") for history in custom)
+
+
 def _has(job: Job, construct: Corrected) -> bool:
     return construct in check_spec(job.files, job.instance).corrected
 
