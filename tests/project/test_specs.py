@@ -78,6 +78,20 @@ REFUTED = {
     "sequential_store": ["linearizable"],
     "task_reassignment": ["given_to_the_dead"],
 }
+#: The properties that only the faults or the sizes of a model exercise.
+VACUOUS = {
+    "causal_broadcast_guarantees": ["fifo_order"],
+    "commit_point": ["truthful"],
+    "heartbeat": ["both_sides"],
+    "hlc_database": ["stamps_grow"],
+    "replicated_counter_guarantees": ["linearizable", "sequential"],
+    "wal": [
+        "failed_is_void",
+        "atomic_recovery",
+        "recovers_what_was_answered",
+        "failed_write_comes_back",
+    ],
+}
 NAMES = sorted(path.stem for path in ROOT.glob("specs/*.dsm"))
 
 
@@ -88,7 +102,8 @@ def test_a_plain_check_of_a_corrected_design_passes_without_warnings(name) -> No
     (job,) = load(ROOT / f"specs/{name}.dsm")
     report = check(job)
     failed = [one.expected.split()[0] for one in report.unmet_expectations]
-    assert failed == REFUTED.get(name, [])
+    assert failed == REFUTED.get(name, []) + VACUOUS.get(name, [])
+    assert all(report.result(vacuous).vacuity for vacuous in VACUOUS.get(name, []))
     no_bridge = ["D812"] if failed == _RULED_OUT else []  # the default faults cannot form one
     assert [warning.code for warning in report.warnings] == no_bridge
 
