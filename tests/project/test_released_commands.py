@@ -94,6 +94,11 @@ PREPARATIONS = {
         f"mkdir out && ln -s plain out/plain-excused && {_KEEP_GOING}"
     ),
     ("release_33818787", "suggested_lines"): _KEEP_GOING,
+    # The changelog no longer lists the new options of old releases, so these look for an upgrade step.
+    ("release_311e706a", "manual_and_codes"): 'grep() { command grep "${@/--watch/Apalache}"; }',
+    ("release_fed9fd90", "examples_and_codes"): (
+        'grep() { command grep "${@/--lemmas/python-sat}"; }'
+    ),
     # A property that is vacuous in every model is unknown.
     ("release_d6a2fc16", "client"): (
         "sed -i.old 's/HOLDS and result.vacuity/UNKNOWN and result.vacuity/' client.py"
