@@ -14,7 +14,8 @@ class Edit(NamedTuple):
     """Replaces `old`, which must occur exactly once. The module's name is relative to `dsmc`.
 
     A C file of the search counts as a module too: `backends.c.runtime.search.level` is `search/level.c`.
-    A header that has the name of a C file needs the suffix `.h`.
+    A header that has the name of a C file needs the suffix `.h`. The files of the search are edited as
+    one text, in which `old` must be unique too.
     """
 
     module: str

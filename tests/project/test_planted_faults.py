@@ -9,7 +9,7 @@ import pytest
 
 from bench.planted.edits import Skip, StaleFault
 from bench.planted.faults import FAULTS, RELEASED, SAMPLE
-from bench.planted.planting import edit_source
+from bench.planted.planting import edit_source, plant
 from tests.support.common import ROOT
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="each fault needs a forked process")
@@ -79,6 +79,13 @@ def test_no_fault_names_code_or_a_test_that_is_gone():
         assert f"def {function}(" in (ROOT / file).read_text(encoding="utf-8"), name
         for module in {edit.module for edit in fault.edits}:
             edit_source(module, [edit for edit in fault.edits if edit.module == module])
+
+
+def test_no_text_of_a_c_fault_is_gone_or_repeated_in_the_joined_files():
+    """The C files are edited after they are joined, so a text must be unique among them all."""
+    for fault in FAULTS.values():
+        with plant(edit for edit in fault.edits if edit.module.startswith("backends.c.runtime.")):
+            pass
 
 
 def test_a_skipped_method_returns_at_once():

@@ -62,7 +62,8 @@ NEAR_MISSES = {
     "crash before a write": write_worker("flag := true; saved := 1", CRASH),
     "restart after a receipt": write_worker(
         f"if saved == 0 {{ saved := 1; send Note to S; {RECEIVE}; flag := true }}",
-        "faults { restart W at most 1 }",
+        # A restart within the `receive` would consume the message too, and so hide a delayed receipt.
+        "faults { restart W at most 1 between steps }",
     ),
     "pause before a read": write_worker("saved := min(fuse, 2); own := min(fuse, 2)", PAUSE),
     "pause before a send": write_worker("fuse := 3; send Note to S", PAUSE),
@@ -93,6 +94,10 @@ def test_no_steps_are_merged_if_each_clock_has_its_own_tick():
     drifting = system_of(text + "\nfaults { drift at most 1 }")
     assert merge_steps(common) != common
     assert merge_steps(drifting) == drifting
+
+    # Unlike the fault, a declared drift leaves no common tick that would keep the steps apart anyway.
+    unsynchronised = system_of(text.replace("now: 0..2", "now: 0..2 drift at most 1"))
+    assert merge_steps(unsynchronised) == unsynchronised
 
 
 @pytest.mark.parametrize(("name", "is_merged"), [("late reply", True), ("second caller", False)])

@@ -151,7 +151,7 @@ FAULTS = {
         f"{_NOTICED}[blocked]", Edit(_COMMITMENT, "(when(is_yes, approve),)", "()")
     ),
     "monitors: the number of a step is small": Fault(
-        f"{_TEST}a_monitor_rings_when_it_loses_track[step]",
+        f"{_NOTICED}[large steps]",
         Edit(_SAGAS, "x.equal(step, number)", "x.equal(step, x.number(0))"),
     ),
     "monitors: no step is late": Fault(

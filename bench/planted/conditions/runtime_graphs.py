@@ -19,8 +19,8 @@ FAULTS = {
     "C graphs: a stamped target may have another label": _edit(
         f"{_FOUND}[many edges]",
         "liveness.graph",
-        "g->labels[edge] == label",
-        "(uses_stamps || g->labels[edge] == label)",
+        "== target && g->labels[edge] == label",
+        "== target && (uses_stamps || g->labels[edge] == label)",
     ),
     "C graphs: the first targets are stamped too": _edit(
         f"{_FOUND}[many edges]", "liveness.graph", "old_degree == MAX_SCANNED_EDGES", "0"
@@ -58,8 +58,8 @@ FAULTS = {
     "C graphs: each thread expands its own nodes": _edit(
         "search/test_machines.py::test_hidden_loops",
         "liveness.full_graph",
-        "s->states.items[node]",
-        "s->states.items[node - (w != s->workers)]",
+        "load_state(w, s->states.items[node])",
+        "load_state(w, s->states.items[node - (w != s->workers)])",
     ),
     "C graphs: a deadline does not finish a job": _edit(
         f"{_GRAPHS}the_end_of_a_time_slice_proves_nothing",
