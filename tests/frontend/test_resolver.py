@@ -427,6 +427,10 @@ NAMESAKES = {
         "var x: bool\naction expect(b in bool) { x := b }\nscenario s impossible { expect(false) }",
         "D219",
     ),
+    "an action like `heal`": (
+        "var x: bool\naction heal { x := true }\nscenario s impossible { heal }",
+        "D219",
+    ),
     "an instance like a variable of another block": (
         "component D { shared var full: bool }\n"
         "component C<A, B> { role A { var box: bool }; role B { use box: D } }\n"

@@ -394,7 +394,7 @@ class CodeResolver(UseResolver):
                 self.note_selector(name, ast.Param)
             case ast.GenericType(name):
                 self.use_text(node, name, names, GENERIC)
-            case ast.Hook() | ast.TimeoutArm() | ast.Expects():
+            case ast.Hook() | ast.TimeoutArm() | ast.Expects() | ast.TakesHeal():
                 self._check_first_word(node, names)
             case ast.Emit(event):
                 self.use(event, names, ast.EventDeclaration)
@@ -447,6 +447,8 @@ class CodeResolver(UseResolver):
                 self._check_keyword("timeout", _get_head(node), names, ast.Message)
             case ast.Expects():
                 self._check_keyword("expect", node.span, names, ast.Action)
+            case ast.TakesHeal():
+                self._check_keyword("heal", node.span, names, ast.Action)
 
     def _check_error(self, name: ast.Ident, names: Namespace) -> None:
         """No type tells an error of a component from a top-level one of the same name."""

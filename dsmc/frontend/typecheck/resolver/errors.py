@@ -21,7 +21,7 @@ _KEYWORDS = {
     **dict.fromkeys(("all", "majority", "quorum"), "before `of`, it is also a keyword"),
     **dict.fromkeys(("start", "crash", "restart"), "after `on`, it is also a keyword"),
     "timeout": "in a `receive`, it is also a keyword",
-    "expect": "in a scenario, it is also a keyword",
+    **dict.fromkeys(("expect", "heal"), "in a scenario, it is also a keyword"),
     "_": "in a pattern, it matches every value",
 }
 
