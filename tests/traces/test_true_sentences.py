@@ -37,7 +37,7 @@ REFUSED = f"{BLOCKED}Source does not accept the synchronous Ask(v: 0)"
         ("on Ask(1) { k := 1 }", ASKS, REFUSED),
         ("on Ask(v) when k == 1 { k := v }", ASKS, f"{REFUSED}; `k == 1` is false: `k` is 0"),
         ("", "on start { require done }; on Job(n) { }", "its `on start` has not run: `done` is false"),
-        ("", "on Job(cur) { done := true }", "`on Job` (line 6) is not enabled"),
+        ("", "on Job(self.cur) { done := true }", "`on Job` (line 6) is not enabled"),
     ],
 )  # fmt: skip
 def test_a_handler_that_cannot_run_is_not_said_to_be_missing(network, source, worker, reason):

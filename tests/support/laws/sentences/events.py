@@ -225,7 +225,7 @@ def is_needless(history, client):
     return list_decisions(history, client, "aborted") and not has_excuse
 
 
-@ANOMALY("{client} <|voted yes but >never decides")
+@ANOMALY("{client} <|voted yes and >never decides")
 def is_undecided(history, client, has_voted):
     is_voter = not has_voted or history.find(client, "vote", "true")
     return is_voter and not history.find(client, "decide")
