@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import abstract_constants, conversion, expressions, types
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
@@ -41,7 +42,7 @@ def _constant(scope: Scope, node: ast.Const) -> x.Lit:
     if isinstance(written, x.Lit):
         e = abstract_constants.translate(scope, name, written, declared)
     else:
-        e = expressions.infer(scope, written, CONSTANT, declared)
+        e = expressions.infer(scope, written, replace(CONSTANT, computes=name), declared)
     if declared is not None:
         e = conversion.convert(scope, e, declared, written.span, f"the constant `{name}`")
     return _exact(value_of(scope, e))

@@ -25,7 +25,7 @@ from dsmc.frontend.typecheck import (
     types,
 )
 from dsmc.frontend.typecheck.conversion import POISON, convert
-from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Scope
+from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.frontend.typecheck.sharing import share
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -223,7 +223,7 @@ def _opened(scope: Scope, value: ast.Expr, env: Env) -> x.Expr:
             "D307",
             value.span,
             f"`?` requires an option, found `{t.show(of.type)}`",
-            help="an optional type is written `option<T>`" if env is CONSTANT else "remove the `?`",
+            help="an optional type is written `option<T>`" if env.is_fixed else "remove the `?`",
         )
         return POISON
     return x.Field(of, 1, 0, of.type.of)

@@ -333,8 +333,9 @@ def pure(scope: Scope) -> tuple[Function, ...]:
 def _env(scope: Scope, option: Candidate, names: dict[str, x.Expr]) -> Env:
     """Where the body of a function stands."""
     role = next((r for r in scope.roles if r.name == option.role), None)
-    me: dict[str, x.Expr] = {} if role is None else {"self": x.Local("self", role)}
-    return Env({**me, **names}, Mode.FUNCTION, role)
+    if role is None:
+        return Env(names, Mode.FUNCTION, computes=option.node.name.text)
+    return Env({"self": x.Local("self", role), **names}, Mode.FUNCTION, role)
 
 
 def _unique_name(scope: Scope, option: Candidate, bindings: Bindings) -> str:

@@ -13,7 +13,7 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, operators
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
-from dsmc.frontend.typecheck.scope import CONSTANT, Env, Scope
+from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
@@ -56,7 +56,7 @@ def _infer_operands(scope: Scope, e: ast.Binary, env: Env) -> tuple[x.Expr, x.Ex
 def _fold(scope: Scope, e: x.Expr, env: Env) -> x.Expr:
     """Return arithmetic on constants as a literal. Its type alone may allow a much larger power."""
     may_vary = (isinstance(part, x.Local | x.Global | x.Call | x.Fold) for part in x.walk(e))
-    if env is not CONSTANT and any(may_vary):
+    if not env.is_fixed and any(may_vary):
         return e
     try:
         return x.number(evaluate(e, World(scope.functions))).at(e.span)

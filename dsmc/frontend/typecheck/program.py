@@ -181,6 +181,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     started = _variables(scope, items)
     defaults.check_all(scope)
     # All expressions are checked by now: what they use of functions and variables is known.
+    misconfigured.check_top_level_users(scope, _faults(items, instance))
     pure = functions.pure(scope)
     detectors = [node for node, _ in declared_as(items, ast.Detector)]
     program = Program(

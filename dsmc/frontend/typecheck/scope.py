@@ -61,6 +61,8 @@ class Env(Frozen):
     mutable: frozenset[str] = frozenset()
     #: For each enclosing quorum with `as`, innermost first: its bag's type, and a hint on the elements.
     quorum_bags: tuple[tuple[t.Bag, str], ...] = ()
+    #: The top-level function or the constant whose value this is. It includes the defaults that it uses.
+    computes: str = ""
 
     def bind(self, name: str, value: x.Expr) -> Env:
         """The environment with one more local name."""
@@ -70,6 +72,11 @@ class Env(Frozen):
     def me(self) -> x.Expr | None:
         """The node that runs the code."""
         return self.names.get("self")
+
+    @property
+    def is_fixed(self) -> bool:
+        """Whether an expression here has only one value: it is constant, and sees no locals."""
+        return self.mode is Mode.CONSTANT and not self.names
 
     @property
     def left_out(self) -> Env:
@@ -178,6 +185,8 @@ class Scope:
         self.delivers_as_pool: dict[tuple[str, str], bool] = {}
         self.objects: dict[tuple[str, tuple[Type | int, ...]], History | None] = {}  # declared ones
         self.misconfigured: dict[str, Type] = {}  # constant -> type of all values it may take
+        #: For a constant, a top-level function or another constant whose value depends on it.
+        self.top_level_users: dict[str, str] = {}
         self.looking: set[str] = set()  # the functions that look at the state
         #: The doubts about patterns and notation that could be meant either way.
         self.ambiguities: list[Diagnostic] = []

@@ -83,7 +83,9 @@ def _explain(resolution: Resolution, clash: Clash) -> Diagnostic:
 def _describe_keyword(clash: Clash) -> str:
     """Return the meaning of an ambiguous word that has no declaration to point at."""
     if clash.outer is None:
-        built_in = "it is also built in, and this file does not import the declaration"
+        built_in = "it is also built in"
+        if clash.use and clash.use.source is not clash.inner.place.source:
+            built_in += ", and this file does not import the declaration"
         return _KEYWORDS.get(clash.inner.name, built_in)
     if NOWHERE in (clash.inner.place, clash.outer.place):
         end = "receiver" if clash.inner.name == "to" else "sender"

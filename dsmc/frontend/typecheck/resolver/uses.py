@@ -151,6 +151,7 @@ class UseResolver(ABC):
         """Resolve an expression that may name a declaration, and return its reference."""
         match e:
             case ast.Name(name):
+                self._check_member_around(name, names, kinds)
                 return self.use(name, names, kinds)
             case ast.Member():
                 return self._use_member(e, names, kinds)
@@ -236,6 +237,8 @@ class UseResolver(ABC):
             self._record(name, meant)
         else:
             if kinds is CALLED:
+                if not is_own:
+                    self._check_member_around(name, names, ast.Function)
                 meant = self._find_method(name.text, names, may_be_procedure=is_own and not own)
             self.note_selector(name, wanted, meant)
 
@@ -283,6 +286,25 @@ class UseResolver(ABC):
             namesakes = self.resolution.members.get(name.text, ())
             if members := [found for found in namesakes if isinstance(found.node, kinds)]:
                 self.resolution.bare_members.append(errors.explain_bare_member(name, members[0]))
+
+    def _check_member_around(self, name: ast.Ident, names: Namespace, kinds: Any) -> None:
+        """Report a name that would mean a role's member where it is written, but has another meaning.
+
+        A constant, a type or a message inside a role is global, and does not see the members around it.
+        """
+        for member in self.resolution.members.get(name.text, ()):
+            if not member.home.region.contains(name.span) or names.find_enclosing(ast.Role):
+                continue
+            has_value = isinstance(member.node, STATE | ast.Function) or (
+                isinstance(member.node, ast.Procedure) and member.node.result
+            )
+            if not (has_value and isinstance(member.node, kinds)):
+                continue
+            found = names.find(name.text, kinds)
+            if found and not found[0].is_local:
+                self.resolution.clashes.append(Clash(member, found[0], name.span))
+            elif not found and name.text in BUILT_IN_CALLS:
+                self.resolution.clashes.append(Clash(member, None, name.span))
 
     def _check_ambiguity(self, name: ast.Ident, meant: Declaration, names: Namespace) -> None:
         """The condition of a fault sees the fields and the ends of its message, which may have namesakes."""
