@@ -96,3 +96,15 @@ def test_a_hidden_pattern_is_not_judged_by_the_name_of_its_instance(spec, run_ds
     role R { use Inbox: C; on start { send M(0) to self } }
     reachable r { R.Inbox.z }"""
     assert run_dsmc("check", spec(text), "--threads", 1).exit_code == 0
+
+
+@pytest.mark.parametrize("use", ["invariant set_up { R.d.c.x }", "invariant set_up { d.s.x }"])
+def test_a_member_of_an_instance_is_not_taken_for_another_instance(spec, checked, use):
+    library = """record Cell { x: bool }
+    component Cells { var c: Cell; shared var s: Cell }
+    component Flag { var x: bool = true }"""
+    spec(library, "library.dsm")
+    text = f"""import "library.dsm"
+    role R {{ use d: Cells; use c: Flag; use s: Flag; action idle {{ skip }} }}
+    {use}"""
+    assert words(checked(text))["set_up"] == "violated"

@@ -201,7 +201,10 @@ class UseResolver(ABC):
             instances, members = self._follow_instances(path[:-1], names)
             is_complete = len(instances) == len(path) - 1
             if is_complete and members and members.find_own(e.name.text, PER_NODE):
-                return path
+                # In `d.c.x`, a member `c` of the instance `d` is no other instance of that name.
+                first = strip_members(e, len(path) - 1)
+                assert isinstance(first, ast.Member)
+                return [] if self.list_instance_path(first, names) else path
         return []
 
     def use_enum_member(self, qualifier: Reference, name: ast.Ident) -> bool:
