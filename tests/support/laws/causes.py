@@ -46,6 +46,7 @@ from tests.support.laws.evidence import (
     Refuted,
     TooLarge,
     find_node,
+    find_property,
     is_failing,
     is_tick,
     list_arrivals,
@@ -111,7 +112,7 @@ class Claim:
         self.states = [run.first, *(step.target for step in run.steps)]
         self.machine = build_machine(self.system)
         self.machine.admit([state for state in self.states if state is not None])
-        self.prop = next(one for one in self.system.properties if one.name == trace.name)
+        self.prop = find_property(trace)
         self.goal = None
         #: For a change to the code: a machine that has it, and its states that follow the change.
         self.changed = None
@@ -274,7 +275,9 @@ class Claim:
         (number,) = self.read(opening + " .* with that decision reversed from there on,")
         require(number == min(start, self.trace.length), "the run changes in another step")
         names = [p.name for p in self.system.properties if not isinstance(p, y.NoError)]
-        program = derive(self.job, properties=names or [self.prop.name]).program
+        # The spec does not state the guarantee of a stricter reading.
+        judged = [observer.promise for observer in self.system.observers if not observer.refines]
+        program = derive(self.job, properties=names or [self.prop.name], guarantees=judged).program
         machine = self.machine.for_system(lower(make_reversible(program, self.finding.switch)))
         guide = Guide(machine, self.system)
         paths = {state: [] for state in machine.initial()[0]}
@@ -539,7 +542,7 @@ def confirm_causes(job, trace):
     causes.sort(key=lambda one: isinstance(one, f.Neglect))
     sentences = list(filter(_CONCLUSION.search, trace.causes))
     points = [one for one in trace.findings if isinstance(one, f.TurningPoint)]
-    prop = next(one for one in trace.execution.system.properties if one.name == trace.name)
+    prop = find_property(trace)
     is_stuck = y.is_never_stuck(prop) and trace.loop is not None  # `sentences` checks its point
     if len(sentences) != len(causes) or bool(points or is_stuck) != bool(trace.turning_point):
         yield differ("a sentence without evidence", trace.name)

@@ -24,6 +24,15 @@ def require(condition, reason):
         raise Refuted(reason)
 
 
+def find_property(trace):
+    """Return the property that a trace violates. One name covers both parts of a stricter reading."""
+    properties = {prop.name: prop for prop in trace.execution.system.properties}
+    named = properties[trace.name]
+    if "in a quiescent state" in trace.headline and not isinstance(named, y.Quiescent):
+        return properties[f"{trace.name}_at_rest"]
+    return named
+
+
 def find_node(step):
     return next((show(of, v) for n, v, of in step.labels if n == step.action.origin.node), None)
 
