@@ -458,7 +458,7 @@ NAMESAKES = {
     ),
     "a labelled local like `Node`": (
         write_role("process { one: let Node = {self}; n := count(p for p in Node) }"),
-        "D219",
+        "D201",
     ),
     "a message like a hook": (write_role("on crash { n := 1 }", "message crash"), "D219"),
     "a message like a timeout": (

@@ -11,7 +11,7 @@ from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, vari
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
-from dsmc.frontend.typecheck.expansion.markers import RestrictedName
+from dsmc.frontend.typecheck.expansion.markers import DeclaredName, RestrictedName
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -92,7 +92,7 @@ def _declared(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None) -> x.
     enum = find_enum(scope, ident, hint)
     if enum is not None:
         return calls.variant(scope, enum, ident, (), env)
-    of = types.lookup(scope, name, ident.span)
+    of = find_type(scope, ident, env)
     if of is None:
         return None
     return (
@@ -213,6 +213,9 @@ def is_value(scope: Scope, name: str, env: Env) -> bool:
 
 def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
     """Return the type that a name means where a type or a collection may stand, as after `in`."""
-    if is_value(scope, ident.text, env):  # it may have the name of a built-in type
+    is_type_parameter = ident.text in scope.generics
+    if isinstance(ident, DeclaredName) and not is_type_parameter:
+        return None
+    if is_value(scope, ident.text, env):
         return None
     return types.lookup(scope, ident.text, ident.span)

@@ -678,4 +678,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "in a transaction, the operation `deliver` of a custom object waited for the commit",
         spellings.names_operation_like_delivery,
     ),
+    Correction(
+        "member-of-other-role",
+        "a member of one role changed what a component or a fault's condition called in another role",
+        spellings.redeclares_built_in_twice,
+    ),
 )

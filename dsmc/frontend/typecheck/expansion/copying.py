@@ -19,6 +19,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.expansion.markers import (
     BoundName,
     CaseName,
+    DeclaredName,
     FieldOrVariable,
     MemberName,
     MemberOfInstance,
@@ -27,6 +28,7 @@ from dsmc.frontend.typecheck.expansion.markers import (
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
 from dsmc.frontend.typecheck.resolver.namespaces import (
     CALLED,
+    DATA,
     PROCEDURES,
     STATE,
     Declaration,
@@ -34,6 +36,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
 )
 from dsmc.frontend.typecheck.resolver.resolution import Resolution
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS, OF_EVERY_NODE, strip_members
+from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN, Form
 
@@ -185,6 +188,8 @@ class Copier:
             return BoundName(text, reference.declarations[0].is_read).at(name.span)
         if id(name) in self.resolution.cases:
             return CaseName(text).at(name.span)
+        if name.text in BUILT_IN_TYPES and _is_use_of_value(name, reference):
+            return DeclaredName(text).at(name.span)
         if text != name.text:
             return replace(name, text=text)
         if reference.names(ast.Function | ast.Variant) and self._has_unseen_rival(name, reference):
@@ -298,6 +303,10 @@ class Copier:
                 word = ast.Ident(text).at(word.span.to(joined[-1].span))
             items.append(word)
         return replace(path, items=tuple(items))
+
+
+def _is_use_of_value(name: ast.Ident, reference: Reference) -> bool:
+    return reference.names(DATA) and reference.declarations[0].place != name.span
 
 
 def _hides_function(name: ast.Ident, reference: Reference) -> bool:

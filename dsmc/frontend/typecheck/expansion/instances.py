@@ -28,6 +28,8 @@ _OWNED = ast.Variable | ast.Message
 _HANDLED = "handled"
 #: Traces attribute these members of a hidden component to the callback that they call, or to the `use`.
 _STEPS = ast.Handler | ast.Action | ast.Timeout | ast.Hook
+#: The members of a role that are named like a word in a component's code, each with its kind.
+_Namesakes = frozenset[tuple[str, type]]
 
 
 class IdleBlock(NamedTuple):
@@ -50,7 +52,7 @@ class RoleExpander:
         self._items = items
         self._roles = {item.name.text for item in items if isinstance(item, ast.Role)}
         #: The copies of procedures and functions. See `_copy_member`.
-        self._copies: dict[tuple[UsedComponent, int, frozenset[str]], Node] = {}
+        self._copies: dict[tuple[UsedComponent, int, _Namesakes], Node] = {}
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[UsedComponent, ast.Use] = {}
         self.joint_members: list[JointMember] = []
@@ -112,11 +114,17 @@ class RoleExpander:
                 self._report_uncalled(name, handler, user)
 
     def _copy_member(self, member: Node, copier: Copier) -> Node:
-        """Roles share the procedures and functions of an instance, unless their own names occur in them."""
+        """Roles share the copy of an instance's procedure or function, if it must avoid the same members.
+
+        The kind of a member matters too: a call must be kept from a function, but not from a variable.
+        """
         if copier.instance is None or not isinstance(member, ast.Procedure | ast.Function):
             return copier.copy(member)  # type: ignore[no-any-return]
         words = (node.text for node in inside(member) if isinstance(node, ast.Ident))
-        key = (copier.instance, id(member), frozenset(self._host_members.table.keys() & words))
+        table = self._host_members.table
+        namesakes = (found for word in table.keys() & words for found in table[word])
+        avoided = frozenset((found.name, type(found.node)) for found in namesakes)
+        key = (copier.instance, id(member), avoided)
         if key not in self._copies:
             self._copies[key] = copier.copy(member)
         return self._copies[key]

@@ -29,6 +29,13 @@ class MemberName(ast.Ident):
     """A function or procedure of a role. Other code must not call its namesake outside the roles instead."""
 
 
+class DeclaredName(ast.Ident):
+    """A local, a variable or a field with the name of a built-in type.
+
+    Where its value is not available, as in the bound of a range, it must not mean that type instead.
+    """
+
+
 class FieldOrVariable(ast.Ident):
     """The `x` of `e.x` in a component: its `variable` if `e` is a node, and else a field."""
 

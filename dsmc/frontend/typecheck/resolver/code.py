@@ -90,12 +90,13 @@ class CodeResolver(UseResolver):
                 self._visit_references(node, names)
 
     def _visit_type_name(self, name: ast.Ident, names: Namespace) -> None:
-        """A local value does not hide a built-in type, and the type is no use of that local."""
+        """A local or a role's member does not hide a built-in type, and the type is no use of it."""
         found = names.find(name.text, ANY)
         is_value = (
             found and found[0].is_local and not isinstance(found[0].parent, _WITH_TYPE_PARAMETERS)
         )
-        if not (is_value and name.text in BUILT_IN_TYPES):
+        is_member_of_role = found and isinstance(found[0].home.owner, ast.Role)
+        if not ((is_value or is_member_of_role) and name.text in BUILT_IN_TYPES):
             self.use(name, names)
 
     def _visit_all(self, nodes: Iterable[Node | None], names: Namespace) -> None:
@@ -315,7 +316,8 @@ class CodeResolver(UseResolver):
             visible += (field for field in fields if any(field.parent is one for one in messages))
             ends = (ast.Ident(end) for end in ("from", "to"))
             visible += (Declaration(end.text, end.span, end, inner, clause) for end in ends)
-        for declaration in visible:
+        # Several roles may have one name. What the condition cannot call must not hide what it can.
+        for declaration in sorted(visible, key=_lacks_result):
             inner.table.setdefault(declaration.name, []).append(declaration)
         self.visit(clause.when, inner)
 
@@ -496,6 +498,10 @@ class CodeResolver(UseResolver):
             self.resolution.references[id(rest[0])], _ = self.use_path(rest, names, STEPS)
         else:
             self.note_selector(rest[0], STEPS)
+
+
+def _lacks_result(declaration: Declaration) -> bool:
+    return isinstance(declaration.node, ast.Procedure) and declaration.node.result is None
 
 
 def _list_words(e: Node) -> list[ast.Ident]:

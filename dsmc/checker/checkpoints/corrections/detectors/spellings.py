@@ -335,6 +335,17 @@ def hides_built_in_from_component(job: Job, _: System) -> bool:
     return False
 
 
+def redeclares_built_in_twice(job: Job, _: System) -> bool:
+    """Return whether two roles have members of different kinds with the name of a built-in function."""
+    for name, members in resolve(job.files).members.items():
+        if name not in _BUILT_IN | _OF_CLOCKS:
+            continue
+        kinds = {type(member.node) for member in members}
+        if len(kinds) > 1 and any(issubclass(kind, _CALLABLE) for kind in kinds):
+            return True
+    return False
+
+
 def _list_declarations(job: Job) -> set[Declaration]:
     return {found for word in resolve(job.files).occurrences for found in word.declarations}
 
