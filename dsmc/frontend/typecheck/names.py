@@ -26,7 +26,7 @@ def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) 
     found = find(scope, ident, env, hint)
     if found is not None:
         return as_only_node(found) if isinstance(hint, t.Role | t.NodeId) else found
-    if written(ident.text) == "network":
+    if written(ident.text) == "network" and not isinstance(ident, DeclaredName):
         return in_flight.select(scope, (), env, ident.span)
     roles = [role for role, members in scope.role_members.items() if ident.text in members]
     if env.mode is Mode.PROPERTY and roles:

@@ -35,8 +35,12 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     Reference,
 )
 from dsmc.frontend.typecheck.resolver.resolution import Resolution
-from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS, OF_EVERY_NODE, strip_members
-from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
+from dsmc.frontend.typecheck.resolver.uses import (
+    BUILT_IN,
+    BUILT_IN_CALLS,
+    OF_EVERY_NODE,
+    strip_members,
+)
 from dsmc.ir.names import THREAD, THREAD_TYPE, numbered, written
 from dsmc.ir.ops import WRITTEN, Form
 
@@ -160,7 +164,9 @@ class Copier:
             instance = self._follow(reference.instances) if reference.instances else self.instance
             return instance.qualify(declaration) if instance else text
         if declaration.is_local:
-            return numbered(text, 1) if text in self._avoided else text
+            is_in_default = declaration.home.find_enclosing(ast.Param) is not None
+            has_namesake = text in self._avoided or (is_in_default and self._list_foreign(text))
+            return numbered(text, 1) if has_namesake else text
         if is_clock_library(declaration.place.source) and self._is_displaced(declaration):
             return _LIBRARY_PREFIX + text
         return text
@@ -188,7 +194,7 @@ class Copier:
             return BoundName(text, reference.declarations[0].is_read).at(name.span)
         if id(name) in self.resolution.cases:
             return CaseName(text).at(name.span)
-        if name.text in BUILT_IN_TYPES and _is_use_of_value(name, reference):
+        if name.text in BUILT_IN and _is_use_of_value(name, reference):
             return DeclaredName(text).at(name.span)
         if text != name.text:
             return replace(name, text=text)

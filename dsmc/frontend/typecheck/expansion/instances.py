@@ -55,6 +55,8 @@ class RoleExpander:
         self._copies: dict[tuple[UsedComponent, int, _Namesakes], Node] = {}
         #: The first `use` of each instance, with expanded arguments.
         self.uses: dict[UsedComponent, ast.Use] = {}
+        #: The expanded values that it gives to constants, which every other `use` must repeat.
+        self._settings: dict[UsedComponent, list[ast.Const]] = {}
         self.joint_members: list[JointMember] = []
         self.aliases = TypeAliases(tree, items)
         #: The roles that have got the `role` blocks of each type parameter, by its expanded name.
@@ -220,15 +222,19 @@ class RoleExpander:
     def _declare_once(self, use: ast.Use, user: Copier, inner: UsedComponent) -> bool:
         """Check a `use`, and add the global declarations if it is the first. Return False after an error."""
         component = inner.component
+        if user.instance:
+            # Arguments and constants are global, so the members of this role must not change their names.
+            user = ComponentCopier(self._tree, user.instance)
         constants = sorted(use.constants, key=lambda const: const.name.text)
         expanded = replace(use, arguments=user.copy(use.arguments), constants=tuple(constants))
         first = self.uses.setdefault(inner, expanded)
+        # Equal text is not enough, because a name in it may mean a member of one of the roles.
+        settings = [replace(const, value=user.copy(const.value)) for const in constants]
+        first_settings = self._settings.setdefault(inner, settings)
 
         named = self._tree.resolution.references[id(use.component)].declarations
         has_same_component = bool(named) and named[0].node is component
-        has_same_arguments = (
-            first.arguments == expanded.arguments and first.constants == expanded.constants
-        )
+        has_same_arguments = first.arguments == expanded.arguments and first_settings == settings
         if not (has_same_component and has_same_arguments):
             self._problems.add(
                 "D215",

@@ -30,9 +30,9 @@ class MemberName(ast.Ident):
 
 
 class DeclaredName(ast.Ident):
-    """A local, a variable or a field with the name of a built-in type.
+    """A local, a variable or a field with a built-in name, such as `Node` or `network`.
 
-    Where its value is not available, as in the bound of a range, it must not mean that type instead.
+    Where its value is not available, as in the bound of a range, it must not get the built-in meaning.
     """
 
 
