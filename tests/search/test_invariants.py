@@ -193,7 +193,9 @@ def test_z3_rejects_lemmas_that_imply_too_little():
 # ---------------------------------------------------------------- shipped models
 
 
-@pytest.mark.not_in_ci(but=["consensus", "heartbeat", "peterson", "saga", "write_skew"])
+@pytest.mark.not_in_ci(
+    but=["as_written_reply_lost", "consensus", "heartbeat", "peterson", "saga", "write_skew"]
+)
 @pytest.mark.parametrize("job", small_jobs(25))
 def test_small_models(job):
     system = compile_once(job)
