@@ -58,3 +58,73 @@ def test_a_local_of_a_default_is_not_taken_for_a_variable_of_the_role(spec, chec
     assert list_codes(spec, unavailable) == ["D201"]
     available = text.replace("SECOND", "2").replace("NAME", name)
     assert words(checked(available))["i"] == "violated"
+
+
+@pytest.mark.parametrize("name", ["Node", "bool", "network", "x", "other"])
+@pytest.mark.parametrize(
+    "routine",
+    [
+        "fun f(NAME: set<0..3>, n: 0..9 = NAME.len) = n",
+        "fun f(NAME: set<0..3>, n: 0..NAME.len) = n",
+        "proc p(NAME: set<0..3>, n: 0..9 = NAME.len) { skip }",
+        "component K { callback f(NAME: set<0..3>, n: 0..9 = NAME.len) { skip } }",
+        "object o { var s: bool; fun f(NAME: set<0..3>) -> n: 0..NAME.len = s }",
+    ],
+)
+def test_a_parameter_is_not_taken_for_a_namesake_in_a_later_one(spec, routine, name):
+    text = f"""message M
+    role R[2] {{ var x: set<0..3>; on M {{ skip }} }}
+    {routine}"""
+    assert list_codes(spec, text.replace("NAME", name)) == ["D201"]
+
+
+def test_a_default_cannot_declare_an_earlier_parameter_again(spec):
+    text = "var v: bool; fun f(a: 0..3, b: bool = exists NAME in 0..1: NAME == 1) = b"
+    assert list_codes(spec, text.replace("NAME", "a")) == ["D203"]
+    assert list_codes(spec, text.replace("NAME", "other")) == []
+
+
+@pytest.mark.parametrize("name", ["Node", "bool", "Thread"])
+def test_a_parameter_hides_no_built_in_type_from_a_later_one(spec, name):
+    text = f"""component K {{ fun f({name}: 0..3, b: {name}) = {name} + 1 }}
+    role R {{ use c: K }}"""
+    assert list_codes(spec, text) == []
+
+
+@pytest.mark.parametrize("name", ["Node", "network", "other"])
+@pytest.mark.parametrize(
+    "member",
+    [
+        "process NAME[2] { skip }",
+        "fun NAME() = {0, 1, 2}",
+        "proc NAME(): set<0..2> { return {0, 1, 2} }",
+    ],
+)
+def test_a_member_without_a_value_is_not_taken_for_a_built_in_name(spec, member, name):
+    text = f"""message M
+    role R[2] {{ {member}; on M {{ skip }}; invariant i {{ NAME.len < 3 }} }}"""
+    assert list_codes(spec, text.replace("NAME", name)) == ["D201"]
+
+
+@pytest.mark.parametrize("name", ["Node", "network"])
+def test_a_procedure_without_a_result_hides_no_built_in_value(checked, name):
+    text = f"""message M
+    role R[2] {{ proc {name}() {{ skip }}; on M {{ skip }}; invariant i {{ {name}.len == 3 }} }}"""
+    assert words(checked(text)) == {"i": "violated"}
+
+
+@pytest.mark.parametrize("name", ["x", "other"])
+@pytest.mark.parametrize(
+    "code", ["(NAME: bool) { sync NAME }", "(b: bool) { let NAME = b; sync NAME }"]
+)
+def test_sync_does_not_take_a_local_for_a_variable_of_the_role(spec, code, name):
+    text = f"""role R {{ buffered x: bool; action a {{ x := true; p(true) }} }}
+    proc p{code}"""
+    assert list_codes(spec, text.replace("NAME", name)) == ["D201"]
+
+
+@pytest.mark.parametrize("name", ["Node", "bool", "network", "other"])
+def test_a_components_type_parameter_may_have_a_built_in_name(checked, name):
+    text = f"""component K<{name}> {{ invariant i {{ {name}.len < 3 }} }}
+    role R {{ use c: K<0..5> }}"""
+    assert words(checked(text)) == {"c.i": "violated"}

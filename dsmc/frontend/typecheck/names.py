@@ -11,7 +11,7 @@ from dsmc.frontend.typecheck import calls, in_flight, misconfigured, types, vari
 from dsmc.frontend.typecheck.candidates import list_values
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.elsewhere import a_value
-from dsmc.frontend.typecheck.expansion.markers import DeclaredName, RestrictedName
+from dsmc.frontend.typecheck.expansion.markers import RestrictedName, hides_built_in
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -26,7 +26,7 @@ def resolve(scope: Scope, ident: ast.Ident, env: Env, hint: Type | None = None) 
     found = find(scope, ident, env, hint)
     if found is not None:
         return as_only_node(found) if isinstance(hint, t.Role | t.NodeId) else found
-    if written(ident.text) == "network" and not isinstance(ident, DeclaredName):
+    if written(ident.text) == "network" and not hides_built_in(ident):
         return in_flight.select(scope, (), env, ident.span)
     roles = [role for role, members in scope.role_members.items() if ident.text in members]
     if env.mode is Mode.PROPERTY and roles:
@@ -214,7 +214,7 @@ def is_value(scope: Scope, name: str, env: Env) -> bool:
 def find_type(scope: Scope, ident: ast.Ident, env: Env) -> Type | None:
     """Return the type that a name means where a type or a collection may stand, as after `in`."""
     is_type_parameter = ident.text in scope.generics
-    if isinstance(ident, DeclaredName) and not is_type_parameter:
+    if hides_built_in(ident) and not is_type_parameter:
         return None
     if is_value(scope, ident.text, env):
         return None

@@ -194,7 +194,7 @@ class Copier:
             return BoundName(text, reference.declarations[0].is_read).at(name.span)
         if id(name) in self.resolution.cases:
             return CaseName(text).at(name.span)
-        if name.text in BUILT_IN and _is_use_of_value(name, reference):
+        if written(text) in BUILT_IN and _is_use_of_value(name, reference):
             return DeclaredName(text).at(name.span)
         if text != name.text:
             return replace(name, text=text)
@@ -202,7 +202,7 @@ class Copier:
             # The suffix also keeps a function apart from a procedure, which the type checker tries first.
             return _restrict(name, reference, has_suffix=reference.names(ast.Function))
         if _hides_function(name, reference):
-            return MemberName(text).at(name.span)
+            return _mark_member(name, reference)
         return name
 
     def _pass_over_procedure(self, name: ast.Ident) -> RestrictedName | None:
@@ -260,8 +260,10 @@ class Copier:
         if reference.names(
             PROCEDURES
         ):  # `self.p()` is the procedure of the role that runs the code
-            kind = MemberName if _hides_function(name, reference) else ast.Ident
-            return ast.Name(kind(text).at(e.span)).at(e.span)
+            callee = ast.Ident(text).at(e.span)
+            if _hides_function(name, reference):
+                callee = _mark_member(callee, reference)
+            return ast.Name(callee).at(e.span)
         if not is_called and (reference.names(STATE) or not reference.declarations):
             name = self._copy_variable(e, text) if self.instance else name
         elif text != name.text:
@@ -272,7 +274,7 @@ class Copier:
             # The suffix keeps a component from calling the functions of a node.
             name = _restrict(name, reference, has_suffix=self.instance is not None)
         elif _hides_function(name, reference):
-            name = MemberName(text).at(name.span)
+            name = _mark_member(name, reference)
         return self.copy_fields(e, name=name)  # type: ignore[no-any-return]
 
     def _copy_variable(self, e: ast.Member, text: str) -> ast.Ident:
@@ -312,7 +314,14 @@ class Copier:
 
 
 def _is_use_of_value(name: ast.Ident, reference: Reference) -> bool:
-    return reference.names(DATA) and reference.declarations[0].place != name.span
+    """The name of a process is a value too: the number of its thread."""
+    return reference.names(DATA | ast.Process) and reference.declarations[0].place != name.span
+
+
+def _mark_member(name: ast.Ident, reference: Reference) -> MemberName:
+    member = reference.declarations[0].node
+    has_result = not isinstance(member, ast.Procedure) or member.result is not None
+    return MemberName(name.text, has_result).at(name.span)
 
 
 def _hides_function(name: ast.Ident, reference: Reference) -> bool:

@@ -28,12 +28,20 @@ class RestrictedName(ast.Ident):
 class MemberName(ast.Ident):
     """A function or procedure of a role. Other code must not call its namesake outside the roles instead."""
 
+    #: An expression never means a procedure without a result.
+    has_result: bool
+
 
 class DeclaredName(ast.Ident):
-    """A local, a variable or a field with a built-in name, such as `Node` or `network`.
+    """A local, a variable, a field or a process with a built-in name, such as `Node` or `network`.
 
     Where its value is not available, as in the bound of a range, it must not get the built-in meaning.
     """
+
+
+def hides_built_in(name: ast.Ident) -> bool:
+    """Return whether a name in an expression means a declaration, even if that gives it no value."""
+    return isinstance(name, DeclaredName) or (isinstance(name, MemberName) and name.has_result)
 
 
 class FieldOrVariable(ast.Ident):

@@ -32,6 +32,7 @@ from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
 from dsmc.frontend.typecheck.traffic import children
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, Takes
+from dsmc.ir.names import THREAD_TYPE, written
 
 #: What the path in a scenario or after `by action` can begin with.
 _PATH_HEADS = ast.Role | ast.Message | ast.Const | ast.Use | STEPS
@@ -96,7 +97,10 @@ class CodeResolver(UseResolver):
             found and found[0].is_local and not isinstance(found[0].parent, _WITH_TYPE_PARAMETERS)
         )
         is_member_of_role = found and isinstance(found[0].home.owner, ast.Role)
-        if not ((is_value or is_member_of_role) and name.text in BUILT_IN_TYPES):
+        is_built_in = name.text in BUILT_IN_TYPES or name.text == written(THREAD_TYPE)
+        if is_built_in and (is_value or is_member_of_role):
+            self.resolution.references[id(name)] = Reference()
+        else:
             self.use(name, names)
 
     def _visit_all(self, nodes: Iterable[Node | None], names: Namespace) -> None:
@@ -279,16 +283,27 @@ class CodeResolver(UseResolver):
     def _visit_routine(
         self, node: ast.Function | ast.Procedure | ast.Callback | ast.Operation, names: Namespace
     ) -> None:
-        """The types and defaults of the parameters see only the type parameters."""
+        """A parameter is visible from its declaration on, but has a value only in the code."""
         inner = self.resolution.open(names, node.span, node)
         self.bind(getattr(node, "type_parameters", ()), inner, node)
         answer = getattr(node, "answer", None)
         parameters = (*node.parameters, answer) if answer else node.parameters
-        self._visit_all(parameters, inner)
         for parameter in parameters:
+            self.visit(parameter, inner)
             self.bind([parameter.name], inner, parameter)
+        self._refuse_early_uses(inner)
+
         code = (part for part in children(node) if not isinstance(part, ast.Param | ast.Answer))
         self._visit_all(code, inner)
+
+    def _refuse_early_uses(self, routine: Namespace) -> None:
+        """Report the uses of a routine's parameters so far, which are in types and defaults."""
+        for parameter in routine.list_own(ast.Ident):
+            if not (parameter.is_read and isinstance(parameter.parent, ast.Param)):
+                continue
+            for use in self.resolution.list_uses(parameter):
+                if use.place != parameter.place:
+                    self.resolution.errors.append(errors.explain_early_use(use.place, parameter))
 
     def _visit_fault(self, clause: ast.FaultClause, names: Namespace) -> None:
         """The condition of a fault also sees the members of its role, or the parts of its message."""
@@ -401,7 +416,7 @@ class CodeResolver(UseResolver):
             case ast.Emit(event):
                 self.use(event, names, ast.EventDeclaration)
             case ast.Sync(ast.Ident() as variable):
-                self.select(variable, names, STATE)
+                self._visit_synced(variable, names)
             case ast.OnCommit(ast.Ident() as instance):
                 self.use(instance, names, ast.Use)
             case ast.Event(_, path):
@@ -439,6 +454,12 @@ class CodeResolver(UseResolver):
             case ast.Path() | ast.Dotted():
                 self._use_steps(node, names, _PATH_HEADS)
         self._visit_all(rest, names)
+
+    def _visit_synced(self, variable: ast.Ident, names: Namespace) -> None:
+        """`sync` cannot take `self.x`, so a top-level procedure names its role's variable directly."""
+        if locals_ := names.find(variable.text, ast.Ident):
+            self.resolution.errors.append(errors.explain_synced_local(variable, locals_[0]))
+        self.select(variable, names, STATE)
 
     def _check_first_word(self, node: Node, names: Namespace) -> None:
         """Report a keyword that begins a construct where a message or an action could stand too."""

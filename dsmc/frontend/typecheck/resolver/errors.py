@@ -147,6 +147,28 @@ def explain_bare_member(name: ast.Ident, member: Declaration) -> Diagnostic:
     )
 
 
+def explain_early_use(place: Span, parameter: Declaration) -> Diagnostic:
+    """Return the error for a parameter in the type or the default of a later one."""
+    return Diagnostic(
+        "D201",
+        f"the parameter `{parameter.name}` has no value in a type or a default",
+        place,
+        help="use it in the body, or rename it if you mean something else here",
+        notes=(Note(parameter.place, "declared here"),),
+    )
+
+
+def explain_synced_local(name: ast.Ident, local: Declaration) -> Diagnostic:
+    """Return the error for `sync x`, where `x` is a parameter or a local."""
+    return Diagnostic(
+        "D201",
+        f"`{name.text}` is a local name, and no buffered variable",
+        name.span,
+        help="name a `buffered` variable of the role; if one has this name, rename the local",
+        notes=(Note(local.place, "declared here"),),
+    )
+
+
 def explain_missing_member(
     place: Span, instances: Sequence[Declaration], members: Namespace, name: str, kinds: Any
 ) -> Diagnostic:
