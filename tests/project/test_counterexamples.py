@@ -49,7 +49,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not changed, "run `make golden`, and look at what changed"
 
 
-@pytest.mark.not_in_ci(but=VARIED_SPECS)
+@pytest.mark.not_in_ci(but=[*VARIED_SPECS, "cp_mistaken"])
 @pytest.mark.not_in_ci("lease_renew_forever")
 @pytest.mark.parametrize("job", JOBS)
 def test_pictures_and_sentences_are_true(job: Job) -> None:

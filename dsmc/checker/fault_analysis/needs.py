@@ -16,6 +16,7 @@ from dsmc.checker.fault_analysis.fewer import Clauses, Group, groups, lessened
 from dsmc.checker.fault_analysis.words import (
     describe_failures,
     describe_instance_need,
+    has_undeclared_fault,
     list_fault_steps,
     need_of,
     need_of_any,
@@ -117,7 +118,7 @@ def _needs(trace: Trace, searches: _Searches) -> Iterable[Need]:
     faults, instances = searches.faults, _list_faulty_instances(trace)
     found, struck = groups(faults, trace), list_component_faults(trace)
     if not found and not struck:  # where there may be faults this is worth a word
-        return [NO_FAULT] if faults and not describe_failures(trace) else []
+        return [NO_FAULT] if faults and not has_undeclared_fault(trace) else []
     told = [need for group in found for need in _of(group, trace, searches)]
     clauses = tuple(line.clause for line in searches.lines)
     for instance in struck:

@@ -21,6 +21,7 @@ from dsmc.ir.faults import (
 )
 from dsmc.ir.names import is_within
 from dsmc.ir.show import show
+from dsmc.ir.system import Kind
 from dsmc.traces.model import Trace
 from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
 from dsmc.traces.record.data import NO_FAULT, Message, Need, Step
@@ -90,6 +91,12 @@ def describe_failures(trace: Trace) -> list[Need]:
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
 
 
+def has_undeclared_fault(trace: Trace) -> bool:
+    """Does a run use a failure of a component, or a detector's mistake? No fault line declares those."""
+    has_mistake = any(step.sort == Kind.FAULT.value and not step.fault for step in trace.steps)
+    return has_mistake or bool(describe_failures(trace))
+
+
 def _follows_loss(trace: Trace, step: Step, instance: str) -> bool:
     """Has a fault destroyed or held back a message of the operation that fails in a step?"""
     earlier = trace.steps[: step.number]
@@ -114,10 +121,9 @@ def _is_kept_away(message: Message, steps: Sequence[Step]) -> bool:
 
 def describe_faultless(trace: Trace, reported: Trace, steps: int) -> tuple[Need, ...]:
     """Say that a trace needs no fault, and how the `reported` one of so many `steps` differs."""
-    failures = describe_failures(trace)
-    claim = "needs no declared fault" if failures else NO_FAULT.text
+    claim = "needs no declared fault" if has_undeclared_fault(trace) else NO_FAULT.text
     text = f"{claim}; {trace.name} is also violated {_how(reported, steps)}"
-    return (replace(NO_FAULT, text=text), *failures)
+    return (replace(NO_FAULT, text=text), *describe_failures(trace))
 
 
 def _text(what: str, less: str, trace: Trace, result: Result | KindResult) -> str:
