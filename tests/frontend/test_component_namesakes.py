@@ -108,3 +108,38 @@ def test_a_member_of_an_instance_is_not_taken_for_another_instance(spec, checked
     role R {{ use d: Cells; use c: Flag; use s: Flag; action idle {{ skip }} }}
     {use}"""
     assert words(checked(text))["set_up"] == "violated"
+
+
+#: Code that sets `x` through the instance `NAME`, with the spelling of a built-in form.
+THROUGH_INSTANCE = [
+    "atomic { NAME.detach() }; x := NAME.is_detached",
+    "if NAME.is_recorded { x := true }",
+    "x := NAME.is_ready()",
+]
+
+
+@pytest.mark.parametrize("name", ["other", "transaction", "each"])
+@pytest.mark.parametrize("code", THROUGH_INSTANCE)
+def test_an_instance_is_not_taken_for_a_built_in_qualifier(spec, checked, code, name):
+    text = """component D { var is_detached: bool; var is_recorded: bool = true
+      proc detach() { is_detached := true }
+      fun is_ready() = true }
+    component C { use NAME: D; var x: bool; on start { CODE } }
+    role R { use c: C }
+    invariant i { not R.c.x }"""
+    text = text.replace("CODE", code).replace("NAME", name)
+    assert words(checked(text)) == {"i": "violated"}
+    assert is_corrected(spec(text), "instance-named-transaction") == (name == "transaction")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "fun f(a: bool) = a; fun f(a: bool, b: bool) = b; invariant i { f(true) == f(true, true) }",
+        """component C { shared fun f(a: bool) = a; shared fun f(a: bool, b: bool) = b
+          invariant i { f(true) == f(true, true) } }
+        role R { use c: C }""",
+    ],
+)
+def test_calls_of_a_function_that_is_declared_twice_add_no_error(spec, text):
+    assert [error.code for error in list_errors(spec, text)] == ["D202"]

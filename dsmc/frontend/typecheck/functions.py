@@ -103,6 +103,8 @@ def call(
     options = options[:1] if at else options  # the function of a node has no overloads
     own = [option for option in options if not is_prelude(option.node.span.source)]
     of_library = [option for option in options if option not in own]
+    if len(own) > 1 and own[0].node.name.span.text in scope.forgiven:
+        return POISON  # the clash has been reported, and these functions may share one instance
 
     # The library's functions are tried apart, so that they do not change how the arguments are read.
     args: list[x.Expr] = []

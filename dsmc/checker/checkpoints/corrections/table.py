@@ -683,4 +683,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a member of one role changed what a component or a fault's condition called in another role",
         spellings.redeclares_built_in_twice,
     ),
+    Correction(
+        "instance-named-transaction",
+        "a component took a member of the instance `transaction` for a built-in statement",
+        spellings.names_instance_transaction,
+    ),
 )

@@ -78,6 +78,8 @@ class ComponentCopier(Copier):
         """Return the `x` of `qualifier.x`, if nothing declares that qualifier."""
         match e:
             case ast.Member(ast.Name(name), selector) if name.text == qualifier:
+                if self.get_reference(e):
+                    return ""  # a member of an instance has one reference for its whole path
                 reference = self.get_reference(name)
                 return "" if reference and reference.declarations else selector.text
         return ""

@@ -346,6 +346,12 @@ def redeclares_built_in_twice(job: Job, _: System) -> bool:
     return False
 
 
+def names_instance_transaction(job: Job, _: System) -> bool:
+    """Return whether an instance is called `transaction`."""
+    uses = (node for node in _list_own_nodes(job) if isinstance(node, ast.Use))
+    return any(use.name.text == "transaction" for use in uses)
+
+
 def _list_declarations(job: Job) -> set[Declaration]:
     return {found for word in resolve(job.files).occurrences for found in word.declarations}
 
