@@ -143,3 +143,25 @@ def test_an_instance_is_not_taken_for_a_built_in_qualifier(spec, checked, code, 
 )
 def test_calls_of_a_function_that_is_declared_twice_add_no_error(spec, text):
     assert [error.code for error in list_errors(spec, text)] == ["D202"]
+
+
+@pytest.mark.parametrize("claim", ["reachable r by action NAME", "reachable r { enabled(NAME) }"])
+def test_a_bare_action_of_two_roles_is_ambiguous(spec, checked, claim):
+    text = "role A { action a when false { skip } }; role B { action a { skip } }\n" + claim
+    [error] = list_errors(spec, text.replace("NAME", "a"))
+    assert (error.code, error.help) == ("D219", "write `A.a` or `B.a`")
+    assert words(checked(text.replace("NAME", "A.a")))["r"] == "unreachable"
+
+
+def test_a_component_names_its_action_in_every_role(checked):
+    text = """component C { action a { skip }; invariant i { enabled(a) } }
+    role A { use c: C }; role B { use c: C }"""
+    assert set(words(checked(text)).values()) == {"holds"}
+
+
+def test_a_function_named_handled_is_not_the_built_in_one(spec):
+    text = """component C { callback f() { skip }; fun NAME(a: bool) = a
+      action a when handled(f) { f() } }
+    role R { use c: C }"""
+    assert not list_errors(spec, text.replace("NAME", "other"))
+    assert list_errors(spec, text.replace("NAME", "handled"))

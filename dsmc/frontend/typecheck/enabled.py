@@ -6,6 +6,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.diagnostics import Note
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, field_patterns, names, roles
@@ -45,14 +46,25 @@ def check_enabled(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
     owners = _list_owners(scope, nodes, ident, target.span)
     if not owners:
         return POISON
-    tests = []
-    for owner in owners:
-        if action := _find_action(scope, owner, ident):
-            tests.append(_build_test(scope, owner, action, nodes, arguments, env).at(call.span))
-    if not tests:
+    found = {owner: action for owner in owners if (action := _find_action(scope, owner, ident))}
+    if not found:
         _report_unknown(scope, owners, ident)
         return POISON
+    check_one_action(scope, ident.text, ident.span, [owner.name for owner in found if owner])
+    tests = [
+        _build_test(scope, owner, action, nodes, arguments, env).at(call.span)
+        for owner, action in found.items()
+    ]
     return POISON if any(map(poisoned, tests)) else disj(*tests)
+
+
+def check_one_action(scope: Scope, name: str, use: Span, owners: list[str]) -> None:
+    """Report a bare name that fits the actions of several roles, unless one component declares them."""
+    places = {scope.role_members[owner][name].node.name.span: owner for owner in owners}
+    if len(places) > 1:
+        notes = tuple(Note(place, f"`{name}` is declared here") for place in places)
+        help = "write " + " or ".join(f"`{owner}.{name}`" for owner in owners)
+        scope.problems.add("D219", use, f"`{name}` is ambiguous", help=help, notes=notes)
 
 
 def _list_owners(

@@ -13,6 +13,7 @@ from dsmc.frontend.typecheck import (
     binding,
     constants,
     constructors,
+    enabled,
     expressions,
     field_patterns,
     patterns,
@@ -156,6 +157,8 @@ def _fires(scope: Scope, name: str, dotted: ast.Dotted, doc: str) -> y.Property 
             wanted, dotted.span, "action", {*known, *(k.rpartition(".")[2] for k in known)}
         )
         return None
+    owners = [role for role in scope.role_members if f"{role}.{wanted}" in found]
+    enabled.check_one_action(scope, wanted, dotted.span, owners)
     return y.Fires(name, found, doc)
 
 

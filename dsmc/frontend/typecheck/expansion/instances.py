@@ -16,7 +16,7 @@ from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
 from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName, JointMember
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
-from dsmc.frontend.typecheck.resolver.namespaces import STEPS, Namespace
+from dsmc.frontend.typecheck.resolver.namespaces import CALLED, STEPS, Namespace
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import ON_START, name_stand_in, numbered
 
@@ -194,7 +194,7 @@ class RoleExpander:
         others = tuple(member for member in members if not isinstance(member, ast.Callback))
 
         code = list(self._expand_members(others, copier))
-        if _HANDLED in component.span.text:  # most components need no search
+        if _HANDLED in component.span.text and not inner.members.find(_HANDLED, CALLED):
             names = [callback.name.text for callback in callbacks]
             answers = {inner.prefix + name: f"{use.name.text}.{name}" in handlers for name in names}
             code = [_answer_handled(member, answers) for member in code]
