@@ -38,6 +38,21 @@ def test_a_role_is_one_receiver(checked, code, guarantee, faults, anomalies):
     assert not report.warnings
 
 
+@pytest.mark.parametrize("receiver", ["Worker", "Group", "Alias"])
+@pytest.mark.parametrize(
+    ("code", "anomalies"), [(FIRST, set()), (TO_ALL, {"duplicate delivery"})], ids=["one", "all"]
+)
+def test_any_name_of_a_role_makes_it_one_receiver(checked, receiver, code, anomalies):
+    report = checked(f"""message Job(n: 1..2)
+        history b: broadcast<bool, 1..2>
+        type Alias = Worker
+        component Consumer<Group> {{ on Job(n) {{ b[{receiver}].deliver(true, n) }} }}
+        role Api {{ process {{ {code} }} }}
+        role Worker[2] {{ use jobs: Consumer<Worker> }}
+        guarantee exactly_once(b)""")
+    assert {result.trace.diagnosis.name for result in report.results if result.trace} == anomalies
+
+
 def test_vacuity_counts_receivers(checked):
     report = checked("""history b: broadcast<0..1>
         var turn: 0..2 = 2

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, messages, recovery
+from dsmc.frontend.typecheck import expressions, messages, names, recovery
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -170,7 +170,7 @@ def _note_receiver(scope: Scope, history: History, written: ast.Expr, env: Env) 
     pooled = f"{history.name}[{role.name}].deliver(…)"
     help = f"if the nodes of `{role.name}` compete for messages, write `{pooled}`"
     match written:
-        case ast.Index(key=ast.Name(ident)) if ident.text == role.name:
+        case ast.Index(key=ast.Name(ident)) if names.find_type(scope, ident, env) == role:
             if role.size > 1 and role not in history.pools:
                 scope.histories[history.name] = replace(history, pools=(*history.pools, role))
         case ast.Index(key=key) if is_pooled:
