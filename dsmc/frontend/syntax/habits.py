@@ -52,7 +52,8 @@ _HABITS = (
         'write a plain `import "file.dsm"`, use its names without a prefix, and set its constants in'
         " a model. For two copies, make it a `component` with a type parameter for each role, as in"
         " `component C<A> { role A { … } }`, and `use` it twice: `use east: C<EastNode>`."
-        " Declare the roles and properties outside it, and make its other variables and actions `shared`",
+        " Declare the roles and properties outside it, and make its other variables and actions `shared`."
+        " A spec without roles needs one to run the instances, such as `role Host {}`",
     ),
     (
         r'\bimport *"[^"]*" *(\{).*',
