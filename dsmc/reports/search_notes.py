@@ -28,11 +28,17 @@ _WIDTH = 110
 def list_limiting_notes(report: Report) -> list[str]:
     """Return the notes without those that only say how the verdicts were reached."""
     reductions = report.statistics.reductions
-    return [
+    notes = [
         note
         for note in filter(None, report.notes)
         if not isinstance(note, MethodNote) and note != reductions
     ]
+
+    # A report without a violation reads as if the design had no bug.
+    has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
+    if report.skips_range_errors and not has_violation and not report.surprises:
+        notes.append(f"note: {_SKIPPED_RANGE_ERRORS}")
+    return notes
 
 
 def summarise_search(report: Report) -> str:
