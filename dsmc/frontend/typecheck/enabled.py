@@ -11,7 +11,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, expressions, field_patterns, names, roles
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, disj
@@ -60,7 +60,7 @@ def check_enabled(scope: Scope, call: ast.Call, env: Env) -> x.Expr:
 
 def check_one_action(scope: Scope, name: str, use: Span, owners: list[str]) -> None:
     """Report a bare name that fits the actions of several roles, unless one component declares them."""
-    places = {scope.role_members[owner][name].node.name.span: owner for owner in owners}
+    places = dict.fromkeys(locate_name(scope.role_members[owner][name].node) for owner in owners)
     if len(places) > 1:
         notes = tuple(Note(place, f"`{name}` is declared here") for place in places)
         help = "write " + " or ".join(f"`{owner}.{name}`" for owner in owners)
