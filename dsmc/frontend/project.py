@@ -170,7 +170,8 @@ class _Loader:
                 f"`{path}` declares nothing to check",
                 help=f"add a role or a variable, or delete the file and run `dsmc new {path.stem}`",
             )
-        if len(jobs) == len(models) and _declares(parsed) and any(model.spec for model in models):
+        is_intact = len(jobs) == len(models) and not parsed.problems
+        if is_intact and _declares(parsed) and any(model.spec for model in models):
             self._check_models_with_of(path, parsed, jobs)
         if not models:
             jobs = [Job("", path, self._with_imports(path, parsed), extra, (), "")]
