@@ -11,6 +11,7 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.record.data import Tag, TraceData
 from dsmc.traces.story.build import build_story
 from dsmc.traces.story.model import Row, Story
+from dsmc.traces.wording import words
 from dsmc.traces.wording.values import abbreviate
 
 #: Mermaid's default `maxTextSize`: it refuses to draw a longer source.
@@ -28,7 +29,8 @@ def render(trace: TraceData) -> str:
     for lane in story.order:
         name = escape_mermaid(story.name_lane(lane) or story.spec)
         head.append(f"participant {_identify(story, lane)} as {name}")
-    head.append(_write_note(story, None, [story.title, story.context]))
+    claim = "" if words.has_own_title(trace) else words.summarise(trace.doc)
+    head.append(_write_note(story, None, [story.title, claim, story.context]))
 
     end = list(_write_end(story))
     if _measure(end) > LIMIT // 2:
