@@ -120,10 +120,8 @@ def test_answers_are_used_only_if_asked_for(
     run(models, model, "--dsmc-cache").assert_outcomes(passed=1)
 
 
-@pytest.mark.not_in_ci(but=["invariant fine"])
-@pytest.mark.parametrize(
-    "start", ["\ufeff", "\t", "  ", "# as ever\nspec s; var x: bool; invariant fine { x }; "]
-)
+@pytest.mark.not_in_ci(but=["as ever"])
+@pytest.mark.parametrize("start", ["\ufeff", "\t", "  ", "# as ever\nspec s; "])
 def test_models_need_no_line_of_their_own(models: pytest.Pytester, start: str) -> None:
     """One that is passed over is one that seems to be as it expects."""
     run(models, f'{start}model m of "counter.dsm" {{ expect below_2 holds }}\n').assert_outcomes(

@@ -51,7 +51,8 @@ def test_is_as_expected(job: Job) -> None:
 @pytest.mark.parametrize("path", CORPUS, ids=lambda path: path.stem)
 def test_says_something_of_each_property(path: Path) -> None:
     jobs = load(path)
-    named = {e.name for job in jobs for e in job.expectations if hasattr(e, "name")}
+    lines = (line for job in jobs for line in (*job.expectations, *job.acceptances))
+    named = {line.name for line in lines if hasattr(line, "name")}
     assert named >= {p.name for _, p in list_temporal(compile_job(jobs[0]))}
 
 
