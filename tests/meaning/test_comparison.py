@@ -131,3 +131,12 @@ def test_a_range_error_in_one_guard_leaves_other_handlers_enabled():
     }
     reachable taken { A.1.seen != [] }""")
     assert outcome.agrees, str(outcome)
+
+
+def test_retrying_a_call_to_a_crashed_server_is_no_deadlock():
+    outcome = compare_text("""import "std/rpc.dsm"
+    use remote: RemoteCall<A, B, bool, bool>
+    role A { var x: bool; process { x := remote.call_until_answered(B.1, true) } }
+    role B { on remote.serve(_, v) { return v } }
+    faults { crash B at most 1 }""")
+    assert outcome.agrees, str(outcome)

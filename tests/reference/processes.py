@@ -413,10 +413,11 @@ def joins_arm(run, code):
     if run.stack[-2].data[0] != first_position:
         return False
     heading = (arm.when, getattr(arm, "pattern", None), getattr(arm, "sender", None))
-    if any(isinstance(scope.find(name), scopes.Variable) for name in scopes.list_names(heading)):
+    names = scopes.list_names(heading)
+    if any(isinstance(scope.find(name), scopes.Variable) for name in names):
         return False
     if isinstance(arm, ast.TimeoutArm):
-        return True
+        return "network" not in names
     form = scope.find(arm.pattern.message)
     return form.network == "unordered" and form.bound is None and not is_observed(form)
 
