@@ -217,6 +217,12 @@ def test_the_alarm_rings_exactly_for_a_violation(name):
         assert (follow(build_monitor(NO_LOSS), events) is VIOLATED) == (NO_LOSS in violated)
 
 
+def test_two_blind_writes_leave_one_order():
+    """The monitor reads the rows from any order of a guess, so they must not differ."""
+    state = follow(build_monitor(SERIAL), parse("a begin, write x 1; b begin, write x 2"))
+    assert {len(orders) for guess in state.guesses for orders in guess.orders} == {1}
+
+
 def test_the_order_of_reads_is_forgotten():
     monitor = build_monitor(SERIAL)
     first = follow(monitor, parse("a begin, read x 0, read y 0"))

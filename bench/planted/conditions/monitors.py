@@ -41,10 +41,11 @@ FAULTS = {
         f"{_EXACT}[stale read]", Edit(_EFFECTS, "visible[key] != value", "False")
     ),
     "monitors: no write comes too late for its place": Fault(
-        f"{_EXACT}[lost update]", Edit(_EFFECTS, "key in place.touched", "False")
+        f"{_EXACT}[write skew]", Edit(_EFFECTS, "key in place.touched", "False")
     ),
     "monitors: only reads keep a key from earlier writers": Fault(
-        f"{_EXACT}[crossed writes]", Edit(_EFFECTS, "writer.touched | {key}", "writer.touched")
+        f"{_OF_EFFECTS}two_blind_writes_leave_one_order",
+        Edit(_EFFECTS, "writer.touched | {key}", "writer.touched"),
     ),
     "monitors: merged places forget their reads": Fault(
         f"{_EXACT}[two ended neighbours]",
