@@ -31,11 +31,11 @@ BEYOND_WINE = (
 
 
 def test_the_quick_tests_pass(windows, monkeypatch):
-    """The GitHub workflow runs them on Windows. dsmc is not installed here, so its plugin is named."""
+    """The GitHub workflow runs them on Windows. pytest finds the plugin through the checkout's metadata."""
     monkeypatch.chdir(tools.ROOT)
     path = f"{windows.variables['PYTHONPATH']};Z:{tools.WINDOWS_TEST_SITE}"
     machine = windows.with_variables(PYTHONPATH=path, PYTHONUTF8="1")
-    arguments = ("-m", "pytest", "-p", "dsmc.pytest_plugin", "--tier", "quick")
+    arguments = ("-m", "pytest", "--tier", "quick")
     done = machine.run_python(*arguments, *BEYOND_WINE, timeout=QUICK_TIER_TIMEOUT)
     assert done.returncode == 0, done.stdout + done.stderr
 
