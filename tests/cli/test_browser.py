@@ -415,6 +415,8 @@ def test_no_step_is_both_enabled_and_disabled(page):
         page.locator("#choice-list button", has_text=title).first.click()
         press(page, "", f"{step} of {step}")
         page.click("#show-disabled")
+        # The list of the last step stays on the page until the server has answered.
+        expect(page.locator("#show-disabled")).to_have_attribute("aria-pressed", "true")
 
     def find_rows(text):
         return page.locator("#choice-list .item", has_text=text)
