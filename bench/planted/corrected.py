@@ -650,6 +650,10 @@ CORRECTED = {
         f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",
         Edit("histories.formats.events", "self._add_failure(None, event)", "pass"),
     ),
+    "0.14.0: a `forall` that the goal does not use stays in the trigger": Fault(
+        "frontend/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",
+        Skip("frontend.typecheck.properties", "_refuse_ambiguous_forall", "None"),
+    ),
     "0.13.0: the veto of an unnamed node is ignored": Fault(
         f"{_RECORDED}a_veto_counts_although_its_node_is_not_named",
         Edit("histories.events.commits", ", *_list_voters(events)]", "]"),

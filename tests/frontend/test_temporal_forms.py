@@ -31,6 +31,49 @@ def test_a_filter_is_tested_with_the_trigger_of_leads_to(checked, formula, verdi
     assert words(checked(CLIENTS + formula)) == {"p": verdict}
 
 
+#: The server answers only once both clients have asked, so one that asks alone waits forever.
+BATCHES = """
+message Ask
+role Client[2] {
+  var waiting: bool = false
+  action ask when not waiting { waiting := true; send Ask to Server }
+}
+role Server {
+  var served: bool = false
+  on all of Ask from Client { served := true }
+}
+"""
+
+
+@pytest.mark.parametrize(
+    "formula",
+    [
+        "forall c in Client: c.waiting leads to Server.served",
+        "forall c in Client: (c.waiting) leads to (Server.served)",
+        "forall c in Client where c.waiting: true leads to Server.served",
+        "forall s in Server: forall c in Client: c.waiting leads to s.served",
+    ],
+)
+def test_a_forall_that_the_goal_does_not_use_is_refused(run_dsmc, spec, formula):
+    result = run_dsmc("check", spec(f"{BATCHES}p: {formula}"))
+    assert result.exit_code == 2
+    assert result.output.count("error[") == result.output.count("error[D608]") == 1
+    assert "`(exists c in Client" in result.output
+
+
+@pytest.mark.parametrize(
+    ("formula", "verdict"),
+    [
+        ("(exists c in Client: c.waiting) leads to Server.served", "violated"),
+        ("(forall c in Client: c.waiting) leads to Server.served", "holds"),
+        ("forall s in Server: (exists c in Client: c.waiting) leads to s.served", "violated"),
+        ("forall s in Server: (forall c in Client: c.waiting) leads to s.served", "holds"),
+    ],
+)
+def test_parentheses_keep_a_quantifier_in_the_trigger(checked, formula, verdict):
+    assert words(checked(f"{BATCHES}p: {formula}")) == {"p": verdict}
+
+
 @pytest.mark.parametrize(("word", "verdict"), [("forall", "violated"), ("exists", "holds")])
 def test_a_domain_may_depend_on_an_outer_name(checked, word, verdict):
     text = f"""

@@ -166,6 +166,7 @@ class Quantified(Node):
     word: str
     binders: tuple[Binder, ...]
     body: Expr
+    has_parentheses: bool = False
 
 
 class Conditional(Node):

@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.typecheck import (
     binding,
     constants,
@@ -97,6 +98,7 @@ def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
         assert isinstance(trigger, ast.Quantified)
         binders += trigger.binders
         trigger = trigger.body
+    _refuse_ambiguous_forall(scope, trigger)
     if not binders:
         return f.leads_to(*(_now(scope, e, "each side of `leads to`") for e in (trigger, goal)))
 
@@ -119,6 +121,26 @@ def _reaches_goal(trigger: ast.Expr) -> bool:
         return False
     names = (name for binder in trigger.binders for name in binder.names)
     return any(map(patterns.list_read_names, names)) or _reaches_goal(trigger.body)
+
+
+def _refuse_ambiguous_forall(scope: Scope, trigger: ast.Expr) -> None:
+    """Report a `forall` before `leads to` whose names the goal does not use.
+
+    `forall c in Client: c.waiting leads to served` may require service whenever one client waits, or
+    only once all do. The second reading would let the first hold although a single client waits forever.
+    """
+    if not isinstance(trigger, ast.Quantified) or trigger.word != "forall":
+        return
+    if trigger.has_parentheses:
+        return
+    after_word = join_lines(trigger.span).removeprefix("forall")
+    scope.problems.add(
+        "D608",
+        trigger.span,
+        "this `forall` is ambiguous, because the right side of `leads to` uses none of its names",
+        help=f"write `(exists{after_word})` if one value suffices to require the right side,"
+        f" or `(forall{after_word})` if it takes all of them",
+    )
 
 
 def _now(scope: Scope, written: ast.Expr, what: str, env: Env = PROPERTY) -> Formula:
