@@ -152,6 +152,24 @@ def test_cases_of_a_match(checked: Callable[..., Report]) -> None:
     }  # fmt: skip
 
 
+QUANTIFIED = """spec quantified
+var x: 0..3 in 0..1
+fair action up when x < 2 { x += 1 }
+ltl grows { forall s in 0..2 where s == x: always x >= s }
+arrives: forall s in 0..3: x == s leads to x >= s
+unused: forall s in 3..4: x == s leads to x < s
+"""
+
+
+def test_a_premise_that_some_quantified_values_satisfy(checked: Callable[..., Report]) -> None:
+    some = "in part vacuously: for some quantified values,"
+    assert _vacuity(checked(QUANTIFIED)) == {
+        "grows": f"{some} `s == x` was never true at the start",
+        "arrives": f"{some} `x == s` was never true",
+        "unused": "but vacuously: `x == s` was never true",
+    }
+
+
 def test_nothing_at_rest(checked: Callable[..., Report]) -> None:
     report = checked(
         "spec s\nvar x: 0..1 = 0\nfair action flip { x := 1 - x }\nquiescent q { x == 0 }"

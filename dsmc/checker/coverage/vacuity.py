@@ -7,7 +7,7 @@ fair run of which it is true. No search goes on for the sake of a probe.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from typing import TypeAlias
 
 from dsmc.base.frozen import Frozen, replace
@@ -93,6 +93,8 @@ class Probed(Frozen):
             for claim in claims
         ]
         reasons = tuple(dict.fromkeys(one.never for one in first if one is not None))
+        if isinstance(prop, y.Temporal):
+            reasons = _qualify_reasons(reasons, claims, idle)
         if not claims:
             return Vacuity((_SAYS_NOTHING,), whole=True)
         if not reasons:
@@ -103,6 +105,25 @@ class Probed(Frozen):
         """Return whether a property is wholly vacuous if no further probe can be `reached`."""
         at_worst = self.vacuity(number, lambda probe: probe not in reached)
         return at_worst is not None and at_worst.whole
+
+
+def _qualify_reasons(
+    reasons: Iterable[str], claims: Iterable[tuple[Asked, ...]], idle: Callable[[int], bool]
+) -> tuple[str, ...]:
+    """Mark the reasons that are true of only some copies of a claim.
+
+    A quantifier around a temporal formula yields one claim for each value, and all have the same text.
+    """
+    exercised = {
+        antecedent.never
+        for claim in claims
+        for antecedent in claim
+        if antecedent.probe is not None and not idle(antecedent.probe)
+    }
+    return tuple(
+        f"for some quantified values, {reason}" if reason in exercised else reason
+        for reason in reasons
+    )
 
 
 def probed(system: y.System) -> Probed:
