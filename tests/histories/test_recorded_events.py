@@ -200,6 +200,11 @@ def test_an_unknown_order_is_explained(check):
     assert "unknown for x: the verdict depends on the order" in result.stdout
 
 
+def test_events_without_an_id_are_named_by_the_missing_key(check):
+    result = check('{"session": "a", "f": "step", "arg": "reserve"}\n')
+    assert "unfinished sagas: the events without an `object`" in result.stdout
+
+
 def test_what_is_required_at_rest_needs_a_complete_recording(check):
     assert "unfinished sagas: x" in check(UNFINISHED).stdout
     assert check(UNFINISHED).exit_code == 3

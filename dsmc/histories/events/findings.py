@@ -122,5 +122,6 @@ def describe_event(event: Event, others: Sequence[Value] = ()) -> str:
 
 def name_ids(ids: Sequence[Value]) -> str:
     """Return the first few of some ids, and how many more there are."""
-    names = ", ".join("the only one" if id is None else str(id) for id in ids[:_MOST_NAMED])
+    unnamed = "the events without an `object`"
+    names = ", ".join(unnamed if id is None else str(id) for id in ids[:_MOST_NAMED])
     return names if len(ids) <= _MOST_NAMED else f"{names} and {len(ids) - _MOST_NAMED:,} more"
