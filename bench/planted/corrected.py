@@ -654,6 +654,10 @@ CORRECTED = {
         "frontend/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",
         Skip("frontend.typecheck.properties", "_refuse_ambiguous_forall", "None"),
     ),
+    "0.14.0: `always` covers only the left side of `or`": Fault(
+        "frontend/test_temporal_forms.py::test_a_formula_that_says_less_than_it_seems_to_is_refused",
+        Skip("frontend.typecheck.temporal", "_refuse_ambiguous_operand", "None"),
+    ),
     "0.13.0: the veto of an unnamed node is ignored": Fault(
         f"{_RECORDED}a_veto_counts_although_its_node_is_not_named",
         Edit("histories.events.commits", ", *_list_voters(events)]", "]"),

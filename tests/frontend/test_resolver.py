@@ -77,7 +77,7 @@ CLASHES = {
     "the library": ('import "std/database.dsm"\nconst serializable = 1', "D202", ["serializable2"]),
     "a standard component": ('import "std/store.dsm"\ncomponent Store {}', "D202", ["Store2"]),
     "leads to": (
-        "var n: 0..1\np: forall i in 0..1: n == i leads to exists i in 0..1: n != i",
+        "var n: 0..1\np: forall i in 0..1: n == i leads to n != i or exists i in 0..1: n != i",
         "D203",
         ["i2"],
     ),

@@ -166,7 +166,6 @@ class Quantified(Node):
     word: str
     binders: tuple[Binder, ...]
     body: Expr
-    has_parentheses: bool = False
 
 
 class Conditional(Node):

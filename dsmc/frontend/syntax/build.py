@@ -67,13 +67,6 @@ def _binary(op: str) -> Maker:
     return lambda left, right: ast.Binary(left, op, right)
 
 
-def _group_value(value: ast.Expr) -> ast.Expr:
-    """Drop the parentheses around a value. A quantifier remembers them, since `leads to` asks for them."""
-    if isinstance(value, ast.Quantified):
-        return replace(value, has_parentheses=True)
-    return value
-
-
 def _binder(names: tuple[ast.Ident, ...], domain: ast.Expr, where: ast.Expr | None) -> ast.Binder:
     return ast.Binder(names, domain, where)
 
@@ -395,7 +388,7 @@ _MAKERS: dict[str, Maker] = {
     "other_nodes": ast.OtherNodes,
     "nothing": ast.Nothing,
     "something": ast.Something,
-    "group_value": _group_value,
+    "group_value": lambda value: value,
     "tuple_value": _listing(ast.TupleValue),
     "set_value": _listing(ast.SetValue),
     "set_comprehension": ast.SetComprehension,

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.spans import join_lines
+from dsmc.frontend.syntax.spans import is_open_forall
 from dsmc.frontend.typecheck import (
     binding,
     constants,
@@ -117,30 +117,26 @@ def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
 
 def _reaches_goal(trigger: ast.Expr) -> bool:
     """Does the goal use a name of the `forall`s with which the trigger begins?"""
-    if not (isinstance(trigger, ast.Quantified) and trigger.word == "forall"):
+    if not is_open_forall(trigger):
         return False
     names = (name for binder in trigger.binders for name in binder.names)
     return any(map(patterns.list_read_names, names)) or _reaches_goal(trigger.body)
 
 
 def _refuse_ambiguous_forall(scope: Scope, trigger: ast.Expr) -> None:
-    """Report a `forall` before `leads to` whose names the goal does not use.
+    """Report each `forall` of a trigger that could also be read as covering the goal.
 
     `forall c in Client: c.waiting leads to served` may require service whenever one client waits, or
     only once all do. The second reading would let the first hold although a single client waits forever.
     """
-    if not isinstance(trigger, ast.Quantified) or trigger.word != "forall":
-        return
-    if trigger.has_parentheses:
-        return
-    after_word = join_lines(trigger.span).removeprefix("forall")
-    scope.problems.add(
-        "D608",
-        trigger.span,
-        "this `forall` is ambiguous, because the right side of `leads to` uses none of its names",
-        help=f"write `(exists{after_word})` if one value suffices to require the right side,"
-        f" or `(forall{after_word})` if it takes all of them",
-    )
+    for quantifier in filter(is_open_forall, traffic.inside(trigger)):
+        scope.problems.add(
+            "D608",
+            quantifier.span,
+            "this `forall` needs parentheses before `leads to`",
+            help="write `(exists …)` if one value suffices to require the right side,"
+            " or `(forall …)` if it takes all of them",
+        )
 
 
 def _now(scope: Scope, written: ast.Expr, what: str, env: Env = PROPERTY) -> Formula:

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import reduce
+from typing import TypeGuard
 
 from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.frozen import Frozen, replace
+from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import binding, expressions, traffic
@@ -28,7 +29,6 @@ from dsmc.ir.temporal import Formula
 #: `forall` and `exists` write a formula out at most so many times.
 MOST = 256
 _WORDS = ("and", "or", "implies", "iff", "until")
-_COMPARING = (Op.EQ, Op.NE, Op.LT, Op.LE, Op.GT, Op.GE, Op.SUBSET)
 
 
 def formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
@@ -52,6 +52,7 @@ def _formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
         case ast.Negated(value):
             return f.Not(formula(scope, value, env))
         case ast.Binary(left, op, right) if op in _WORDS:
+            _refuse_ambiguous_operand(scope, written)
             return _joined(op, formula(scope, left, env), formula(scope, right, env))
         case ast.Conditional(condition, yes, no):
             test = formula(scope, condition, env)
@@ -68,6 +69,37 @@ def _formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
 _OPERATORS: dict[str, Callable[[Formula], Formula]] = {
     "always": f.Always, "eventually": f.Eventually, "next": f.Next,
 }  # fmt: skip
+
+
+def _refuse_ambiguous_operand(scope: Scope, joined: ast.Binary) -> None:
+    """Report a temporal operator that seems to cover a whole formula, but takes only its left side.
+
+    `always not a or not b` means `(always not a) or not b`, which holds if `b` is false at the start.
+    Where the right side is temporal too, as in `always a and always b`, that grouping is the natural
+    one. The exception is `always p implies eventually q`.
+    """
+    left = joined.left
+    if left.span.start != joined.span.start:
+        return  # a parenthesis opens before the left side
+    for part in traffic.inside(left):
+        if not _has_bare_condition(part) or part.span.end != left.span.end:
+            continue
+        is_response = part is left and (part.op, joined.op) == ("always", "implies")
+        if is_response or not _is_temporal(joined.right):
+            scope.problems.add(
+                "D609",
+                part.span,
+                f"`{part.op}` needs parentheses before `{joined.op}`",
+                help=f"write `{part.op} (… {joined.op} …)` if it covers both sides,"
+                f" or `({part.op} …) {joined.op} …` if it covers only the left one",
+            )
+
+
+def _has_bare_condition(node: Node) -> TypeGuard[ast.Temporal]:
+    """Return whether a node applies a temporal operator to a condition without parentheses."""
+    if not isinstance(node, ast.Temporal) or _is_temporal(node.value):
+        return False
+    return node.value.span.end == node.span.end
 
 
 def _joined(op: str, left: Formula, right: Formula) -> Formula:
@@ -200,12 +232,11 @@ def _doubt_snapshot(
     """Report a `let` that seems meant to remember a value, as in `let s = x: always x >= s`.
 
     It only abbreviates its expression, so such a formula compares `x` with itself and always holds.
+    The sign is a condition that uses both the name and its expression.
     """
     if isinstance(value, x.Lit):
         return
-    parts = (part for condition in f.conditions(body) for part in x.walk(condition))
-    comparisons = (part for part in parts if isinstance(part, x.Apply) and part.op in _COMPARING)
-    if any({local, value} <= set(x.walk(comparison)) for comparison in comparisons):
+    if any({local, value} <= set(x.walk(condition)) for condition in f.conditions(body)):
         reason = f"`{ident.text}` is read anew in each state, like the expression that it names"
         help = f"to remember a value, write `forall {ident.text} in T where {ident.text} == …:`"
         doubt = Diagnostic("D840", "`let` has no effect", ident.span, reason, help)

@@ -11,6 +11,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.syntax.spans import is_open_forall
 from dsmc.frontend.typecheck.resolver import errors
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
@@ -223,7 +224,7 @@ class CodeResolver(UseResolver):
     ) -> None:
         """The `forall`s with which the trigger begins reach over the goal, which may use their names."""
         shared: list[ast.Ident] = []
-        while isinstance(trigger, ast.Quantified) and trigger.word == "forall":
+        while is_open_forall(trigger):
             names = self._open_binders(trigger.binders, names, region)
             shared += (name for binder in trigger.binders for name in binder.names)
             trigger = trigger.body
