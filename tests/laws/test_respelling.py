@@ -101,6 +101,11 @@ def test_another_warning_is_no_excuse():
             "or A.x",
         ),
         ("guard-to-require", "role A { action a when false {} }", "faults { mutate a }"),
+        (
+            "guard-to-require",
+            "message M\nrole A { on M when false {} }",
+            "network unordered delay at most 1",
+        ),
         ("process-to-actions", "role A { process { skip } }", "ltl p { next true }"),
         ("handler-to-thread", "message M\nrole A { on M {} }", "network fifo"),
         ("idle-node", "role A {}", "faults { partition }"),

@@ -67,8 +67,13 @@ def _list_plain_steps(outline: Outline) -> list[Code]:
 
 
 def require_guard(outline: Outline) -> Iterator[Change]:
-    """A guard that only disables its step becomes a `require`."""
+    """A guard that only disables its step becomes a `require`.
+
+    Time waits for the guard of a handler whose message has a delay bound, so its body must not block.
+    """
     for member in (code.member for code in _list_plain_steps(outline) if code.member.when):
+        if isinstance(member, ast.Handler) and outline.mentions("delay"):
+            continue
         yield [
             set_guard(member, []),
             begin_block(member.body, [f"require {member.when.span.text}"]),
