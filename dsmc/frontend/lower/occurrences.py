@@ -88,6 +88,8 @@ class OccurrenceFlags:
             return ()
         if node.type != self._clients.node:  # a top-level action
             node = default(self._clients.node)
+        if self._history.is_saga and not self._history.delegated:
+            thread = x.number(0)  # all threads of a node work on the same saga
         session = self._clients.place(node, thread) if need.in_session else ()
         earlier = locate(self._earlier, *session)
         if self._has_top_level_session(event):
@@ -97,12 +99,16 @@ class OccurrenceFlags:
             statements.append(self._record_occurrence(event, node, earlier))
         if need.after is not None and is_instance(event, need.after, self._history):
             statements.append(self._record_predecessor(event, earlier))
+        if event.does(*need.undone_by):
+            statements.append(s.Assign(earlier, x.FALSE))
         return tuple(statements)
 
     def _record_occurrence(self, event: s.Event, node: x.Expr, earlier: s.Place) -> s.Statement:
         """Return code that sets `occurred` if the event meets the rest of the need."""
         condition: x.Expr = x.TRUE
-        if self._need.after is not None:
+        if self._need.is_success and event.args:
+            condition = event.args[0]
+        elif self._need.after is not None:
             condition = x.equal(earlier.value, self._identify(event))
         elif self._need.is_to_sender:
             condition = self._clients.addresses_sender(event, node)

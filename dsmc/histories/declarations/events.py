@@ -29,6 +29,18 @@ _TRANSFER = Need(
 _VOTE = Need("no node votes", "does", ("vote",))
 _DECISION = Need("no node decides", "does", ("decide",))
 _STEP = Need("no step takes effect", "does", ("step",))
+_COMMIT = Need("no run commits", "does", ("decide",), is_success=True)
+#: The guarantee holds, so a saga that ends with a step in effect has all of them in effect.
+_SUCCESS = Need(
+    "no saga succeeds",
+    "does",
+    ("end",),
+    after=_STEP,
+    in_session=True,
+    spans_restarts=True,
+    is_success=True,
+    undone_by=("compensate", "cancel"),
+)
 _REQUEST = Need("no update is requested", "does", ("request",))
 _UPDATE = Need("no update is applied", "does", ("apply",))
 _VALUE = Need("no replica shows a value", "does", ("show",))
@@ -84,6 +96,7 @@ _commit = partial(
     Family.OTHER,
     source="Bernstein, Hadzilacos and Goodman 1987",
     needs=(_DECISION,),
+    goal=_COMMIT,
 )
 
 _HADZILACOS = "Hadzilacos and Toueg 1994"
@@ -256,6 +269,7 @@ DECLARATIONS = (
         "Each saga ends with all its steps in effect, or with all of them compensated in reverse order",
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
+        goal=_SUCCESS,
         progress="A saga that has begun or has a step in effect has ended",
         modifiers=("any_order",),
         stricter=(_ONE_EFFECT,),
@@ -267,6 +281,7 @@ DECLARATIONS = (
         "Each step and compensation takes effect at most once, and a compensation needs its step",
         "Garcia-Molina and Salem 1987",
         needs=(_STEP,),
+        goal=_SUCCESS,
         stricter=(_SETTLED,),
     ),
 )

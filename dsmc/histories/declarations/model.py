@@ -74,6 +74,10 @@ class Need(Frozen):
     per_key: bool = False
     #: A restarted client continues its session.
     spans_restarts: bool = False
+    #: It states a success: by its first argument, or without one by following the event `after`.
+    is_success: bool = False
+    #: An event of these methods takes back the event `after`.
+    undone_by: tuple[str, ...] = ()
 
 
 class Premise(Enum):
@@ -149,6 +153,8 @@ class Declaration(Frozen):
     needs: tuple[Need, ...] = ()
     #: Without any one of these, one clause of it cannot be violated.
     partly_needs: tuple[Need, ...] = ()
+    #: The outcome for which a design exists. A spec needs a run with it, but a recorded run may fail.
+    goal: Need | None = None
     #: What must eventually happen: in every quiescent state or, if `is_temporal`, in every fair run.
     progress: str = ""
     is_temporal: bool = False
