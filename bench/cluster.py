@@ -40,7 +40,6 @@ PLAIN = Options(
     threads=1,
     reductions=NO_REDUCTIONS,
     minimise=False,
-    handler_coverage=False,
     hunt=False,
 )
 REDUCED = replace(PLAIN, reductions=Reductions(after=0))

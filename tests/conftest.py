@@ -151,7 +151,7 @@ def _check_text(
     limits: Limits | None = None,
 ) -> Report | Verdicts:
     (job,) = load(spec(text), Overrides((), faults))
-    return run(job, Options(limits=limits or Limits(), to_the_end=True, handler_coverage=False))
+    return run(job, Options(limits=limits or Limits(), to_the_end=True))
 
 
 @pytest.fixture

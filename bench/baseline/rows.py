@@ -89,7 +89,7 @@ def _measure(case: Case, seconds: int) -> Measurement:
             verdicts = _list_verdicts(prove(job).results)
             proof_work = round(measure_work() - before, 2)
             return Measurement(Record(proof_work, "induction", verdicts, counter.read()))
-        report = check(job, Options(selected, threads=1, minimise=False, handler_coverage=False))
+        report = check(job, Options(selected, threads=1, minimise=False))
     except KeyboardInterrupt:
         return _UNFINISHED
 

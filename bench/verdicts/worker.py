@@ -37,7 +37,7 @@ def limit_cpu(seconds: int) -> None:
 def decide(path: str, model: str, selected: list[str], seconds: int) -> dict[str, str] | None:
     """Return the verdict on each property, or None if the spec is rejected or there is no report."""
     limit_cpu(seconds)
-    options = Options(tuple(selected), threads=1, minimise=False, handler_coverage=False)
+    options = Options(tuple(selected), threads=1, minimise=False)
     try:
         job = next((job for job in load(path) if job.name == model), None)
         return {r.name: r.verdict.value for r in check(job, options).results} if job else None

@@ -65,19 +65,10 @@ class Questions(Frozen):
 NO_QUESTIONS = Questions()
 
 
-def reject_conflicts(questions: Questions, *, is_strict: bool, exports_traces: bool) -> None:
+def reject_conflicts(questions: Questions, *, exports_traces: bool) -> None:
     """Exit with an error if an option would have no effect."""
-    errors = []
-    if is_strict and (questions.invariants or questions.goals):
-        message = (
-            "`--strict` judges a whole spec, but `--invariant` and `--reach` check one condition"
-        )
-        help = "leave out `--strict`, or write the property in the spec"
-        errors.append(Diagnostic("D724", message, NOWHERE, help=help))
     if questions.shown and get_text_options().is_quiet and not exports_traces:
         message = "`--show` adds values to traces, but `--quiet` prints no trace"
         help = "leave out `--quiet`, or write the traces with `--out DIR`"
-        errors.append(Diagnostic("D724", message, NOWHERE, help=help))
-    if errors:
-        complain(Mistakes(tuple(errors)))
+        complain(Mistakes((Diagnostic("D724", message, NOWHERE, help=help),)))
         sys.exit(MISTAKE)

@@ -348,10 +348,7 @@ def _prepare_review(
             left_out += [job for job in chosen(file, (), overrides) if job.name not in model]
     if asked.codes:  # a file that did not load may have models of any spec
         left_out = jobs
-    # With other constants or faults, code may be dead that the declared models run.
-    is_declared = not overrides.constants and overrides.faults is None
-    judges_code = options.fail_on_caveats and is_declared
-    return SuiteReview(jobs, options, cache, left_out, judges_code=judges_code)
+    return SuiteReview(jobs, options, cache, left_out)
 
 
 def code_of(report: Report | Proof | Tolerance) -> int:

@@ -97,6 +97,14 @@ class Job(Frozen):
         """The files of the spec and of the abstract specs that it refines."""
         return tuple(list_files(self.files))
 
+    @property
+    def is_overridden(self) -> bool:
+        """Whether `-D` or `--faults` has made it differ from what its files declare."""
+        spans = [name.span for name, _ in self.instance.constants]
+        if self.instance.faults is not None:
+            spans.append(self.instance.faults.span)
+        return any(span.source.name == COMMAND_LINE for span in spans)
+
     def __repr__(self) -> str:
         return f"<Job {self.path}{'::' * bool(self.name)}{self.name}>"
 

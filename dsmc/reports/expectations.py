@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
+from dsmc.base.caveats import CaveatKind
 from dsmc.checker.api import Report
 from dsmc.checker.expectations import list_unmentioned
 from dsmc.checker.results import Result, Surprise
@@ -16,6 +17,11 @@ from dsmc.traces.formats import Detail
 if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.analyses.simulation import Simulation
+
+_DEAD_CODE_HELP = (
+    "help: such code may wait for a fault that is not declared, or for a value outside a range;"
+    " `--no-strict` checks a half-written design"
+)
 
 
 def find_evidence(report: Report | Simulation | Proof, unmet: Surprise) -> Result | None:
@@ -59,6 +65,8 @@ def describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Itera
         if unmet.is_cut_short or unmet.advice or (advice and report.job.name):
             yield Alert(f"help: {advice}", "yellow")
 
+    if any(unmet.kind is CaveatKind.DEAD_CODE for unmet in report.surprises):
+        yield Alert(_DEAD_CODE_HELP, "yellow")
     unadvised = (unmet for unmet in report.surprises if not unmet.advice)
     lines = "; ".join(unmet.accepted_by for unmet in unadvised if unmet.accepted_by)
     if lines and not report.job.name:

@@ -60,6 +60,8 @@ def build_verdict_document(
     notes += covered
     stated = Document("", verdicts, notes).list_stated_caveats()
     if basis:
+        failing = {(unmet.kind, unmet.span) for unmet in report.surprises}
+        stated.update(caveat for caveat in basis.caveats if (caveat.kind, caveat.span) in failing)
         notes += basis.list_notes(stated)
     notes += filter(None, [describe_sizes(report.system)])
     if basis:

@@ -96,7 +96,7 @@ def check_acid(design: str, folder: Path) -> Verdict:
     (folder / "design.dsm").write_text(design)
     (job,) = load(folder / "design.dsm")
 
-    options = Options(threads=1, minimise=False, handler_coverage=False)
+    options = Options(threads=1, minimise=False)
     report = find_verdicts(job, replace(options, first=True))
     # A mutant that answers a client twice has a range error, which may precede a violation.
     has_error = words(report).get("no_range_error") == "violated"

@@ -27,7 +27,11 @@ invariant i { not B.1.accepted }
 
 def unused_lines(report):
     found = report.unused_handlers
-    return found and ([point.span.line for point in found.never], found.certain)
+    return [dead.point.span.line for dead in found], not any(dead.doubt for dead in found)
+
+
+def forbid_search(monkeypatch, name):
+    monkeypatch.setattr(f"dsmc.checker.review.covering.{name}", None)
 
 
 def test_the_engine_and_the_strategy_are_honoured(spec):
@@ -81,17 +85,17 @@ def test_a_partial_search_for_handlers_is_not_certain(spec, monkeypatch):
     text += "var n: 0..999 = 0\naction count { n := (n + 1) mod 1000 }\n"
     (job,) = load(spec(text))
     assert unused_lines(check(job)) == ([9], True)
-    monkeypatch.setattr("dsmc.checker.nested.purposes.REVIEW_STATES", 50)
-    assert unused_lines(check(job)) == ([9, 10], False)
+    few_states = Options(limits=Limits(states=50), reductions=at_once(Reductions()))
+    assert unused_lines(check(job, few_states)) == ([9, 10], False)
 
 
-def test_the_handler_of_an_unsent_message_needs_no_search(spec):
+def test_the_handler_of_an_unsent_message_needs_no_search(spec, monkeypatch):
+    forbid_search(monkeypatch, "run_nested")
     text = SHADOWED.replace(
         "start { send Append(2) to B.1;", "on restart { send Append(2) to B.1 }; start {"
     )
     report = check(load(spec(text + "network fifo\n"))[0])
     assert unused_lines(report) == ([9], True)
-    assert len(report.attempts) == 1
 
 
 LONG_EXCHANGE = """spec long_exchange
@@ -107,15 +111,17 @@ role A {
 """
 
 
-def test_random_runs_reach_the_end_of_an_exchange_that_any_step_may_abort(spec):
+def test_random_runs_reach_the_end_of_an_exchange_that_any_step_may_abort(spec, monkeypatch):
+    forbid_search(monkeypatch, "search_points")
     report = check(load(spec(LONG_EXCHANGE))[0])
-    assert (report.unused_handlers, len(report.attempts)) == (None, 1)
+    assert (report.unused_handlers, report.surprises) == ((), ())
 
 
 def test_unused_handlers_come_from_the_cache(run_dsmc, spec, tmp_path, monkeypatch):
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     path = str(spec(SHADOWED))
-    assert "handler never ran: B on Append(self.term)" in run_dsmc("check", path).stdout
+    assert "expect B.Append unused" in run_dsmc("check", path).stdout
+    forbid_search(monkeypatch, "search_points")
     (report,) = json.loads(run_dsmc("check", path, "--json").stdout)
     assert ([one["line"] for one in report["unused_handlers"]], report["attempts"]) == ([9], [])
 

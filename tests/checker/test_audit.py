@@ -186,7 +186,7 @@ def test_random_values_cover_their_type():
     assert {draw_value(of, source) for _ in range(8_000)} == set(t.values(of))
 
 
-REDUCED = Options(engine="python", reductions=at_once(Reductions()), handler_coverage=False)
+REDUCED = Options(engine="python", reductions=at_once(Reductions()))
 
 
 def list_audits(report):

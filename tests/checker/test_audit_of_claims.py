@@ -104,7 +104,7 @@ def test_claims_about_unencoded_code_are_refuted_only_if_a_fault_is_planted(case
 
 def test_a_check_in_which_everything_holds_notices_a_false_claim(spec, reused_values, monkeypatch):
     (job,) = load(spec(VOTES))
-    options = Options(engine="python", reductions=at_once(Reductions()), handler_coverage=False)
+    options = Options(engine="python", reductions=at_once(Reductions()))
     with pytest.raises(ReductionError, match="a random state refutes what the solver proved"):
         check(job, options)
     monkeypatch.delenv(STRICT)

@@ -63,7 +63,6 @@ OTHER_OPTIONS = {
     "coverage": {"coverage": True},
     "counterexamples": {"counterexamples": 2},
     "strict": {"strict": True},
-    "handler_coverage": {"handler_coverage": False},
     "explicit": {"explicit": frozenset({"order"})},
     "limits": {"limits": Limits(seconds=600, memory=1 << 40)},
 }

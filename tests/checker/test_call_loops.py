@@ -18,7 +18,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.check import report_text
 
 DESIGNS = Path(__file__).parents[1] / "data" / "calls"
-OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1, handler_coverage=False)
+OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1)
 WAIT = "rpc.call_and_wait(Server, true)"
 
 

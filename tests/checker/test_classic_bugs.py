@@ -22,7 +22,7 @@ from tests.support.laws.trial import run_trial
 
 DESIGNS = {path.stem: path for path in sorted(ROOT.glob("tests/data/classic_bugs/*.dsm"))}
 FIXABLE = [name for name, path in DESIGNS.items() if "const FIXED" in path.read_text()]
-OPTIONS = Options(threads=1, minimise=False, handler_coverage=False)
+OPTIONS = Options(threads=1, minimise=False)
 
 #: What the report says about each bug that violates no stated guarantee.
 REMARKS = {

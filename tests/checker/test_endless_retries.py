@@ -14,7 +14,7 @@ DATA = Path(__file__).parents[1] / "data" / "retries"
 
 def check_file(path, *constants):
     (job,) = load(path, Overrides(constants))
-    options = Options(limits=Limits(states=300_000), threads=1, hunt=False, handler_coverage=False)
+    options = Options(limits=Limits(states=300_000), threads=1, hunt=False)
     return check(job, options)
 
 

@@ -17,7 +17,7 @@ from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
 from tests.support.common import words
 
 STATIC = at_once(Reductions(nonblocking=False, subsystems=False))
-OPTIONS = Options(engine="python", minimise=False, handler_coverage=False, limits=Limits(3_000))
+OPTIONS = Options(engine="python", minimise=False, limits=Limits(3_000))
 COUNTERS = """spec s
 var noise: bool
 action flip { noise := not noise }

@@ -21,7 +21,6 @@ MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
 EXCUSES = "dsmc.checker.readings.stuck.decide_stuck_states"
 DEAD_CODE = "dsmc.checker.comparison.strict.suite.SuiteReview._search"
-HANDLERS = "dsmc.checker.review.covering.find_unused_handlers"
 
 
 @pytest.fixture
@@ -41,16 +40,10 @@ def run(run_dsmc):
     return partial(run_dsmc, catch_exceptions=False)
 
 
-@pytest.mark.parametrize(
-    ("command", "review"),
-    [
-        ("check", HANDLERS),
-        ("test", DEAD_CODE),
-    ],
-)
-def test_the_verdict_stays(run, command, review, spec, break_review):
-    break_review(review)
-    result = run(command, spec(TILL + MODEL))
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_the_verdict_stays(run, command, spec, break_review):
+    break_review(DEAD_CODE)
+    result = run(command, spec(TILL + MODEL), "--no-strict")
     assert result.exit_code == 0, result.output
     assert "D847" in result.output
 
@@ -69,13 +62,12 @@ def test_nothing_holds_without_the_search_for_doubts(run, command, spec, break_r
 @pytest.mark.parametrize("command", ["check", "test"])
 def test_the_check_is_unknown(run, command, review, error, spec, break_review):
     break_review(review, error)
-    flags = ["--strict"] if review == DEAD_CODE else []
-    result = run(command, spec(TILL + MODEL), *flags)
+    result = run(command, spec(TILL + MODEL))
     assert result.exit_code == 3, result.output
 
 
 def test_a_strict_check_passes_with_all_reviews(run, spec):
-    assert run("test", spec(TILL + MODEL), "--strict").exit_code == 0
+    assert run("test", spec(TILL + MODEL)).exit_code == 0
 
 
 def test_an_accepted_excuse_is_not_called_needless(run, spec, break_review):
@@ -93,10 +85,18 @@ role Client {
   on Unsent { for bit in 0..1 { } }
 }
 guarantee linearizable(r)
+var coin: bool
+init { pick side in bool; coin := side }
+reachable heads { coin }
 model m { expect all hold; expect Client.Unsent unused }
 """
-SWITCHES = ({"coverage": True}, {"strict": True}, {"reductions": dsmc.Reductions(after=0)})
-ROWS = (table.VACUOUS_GUARANTEES, *table.REVIEWS)
+SWITCHES = (
+    {"coverage": True},
+    {"strict": True},
+    {"reductions": dsmc.Reductions(after=0)},
+    {"engine": "z3", "properties": ("heads",)},
+)
+ROWS = (table.VACUOUS_GUARANTEES, table.INITIAL_GOALS, *table.REVIEWS)
 
 
 @pytest.mark.parametrize("error", [KeyError(), LimitReached("time", 1)], ids=["bug", "limit"])
@@ -112,15 +112,17 @@ def test_a_failed_row_keeps_the_verdicts_and_says_so(row, error, spec, monkeypat
     broken = row._replace(run=fail)
     if row is table.VACUOUS_GUARANTEES:
         monkeypatch.setattr(table, "VACUOUS_GUARANTEES", broken)
+    if row is table.INITIAL_GOALS:
+        monkeypatch.setattr(table, "INITIAL_GOALS", broken)
     monkeypatch.setattr(api, "REVIEWS", [broken] if row in table.REVIEWS else [])
 
     (job,) = dsmc.load(spec(REGISTER))
     for switches in SWITCHES:
-        report = api.check(job, dsmc.Options(fail_on_caveats=True, **switches))
+        report = api.check(job, dsmc.Options(**switches))
         if calls:
             break
     assert calls
-    assert {result.word for result in report.results} == {"holds"}
+    assert {result.verdict for result in report.results} == {dsmc.Verdict.HOLDS}
     report = apply_doubts(report)
     is_noted = any("not checked for" in note for note in report.notes)
     assert report.surprises or (is_noted and row.record_gap is table._note_gap)

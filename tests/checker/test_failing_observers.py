@@ -79,9 +79,7 @@ def test_a_selection_changes_no_verdict(spec, case, reductions):
     (job,) = load(path)
 
     def list_verdicts(*names):
-        options = Options(
-            properties=names, reductions=reductions, minimise=False, handler_coverage=False
-        )
+        options = Options(properties=names, reductions=reductions, minimise=False)
         return {result.name: result.verdict.value for result in check(job, options).results}
 
     verdicts = list_verdicts()
@@ -100,6 +98,6 @@ def test_a_large_system_beyond_the_error_is_left_unknown(spec, monkeypatch):
     invariant small { Client.n < 1000000000 }
     """
     (job,) = load(spec(text))
-    report = check(job, Options(threads=1, handler_coverage=False))
+    report = check(job, Options(threads=1))
     assert report.result("small").note == CUT_OFF
     assert any(note.startswith("--property may decide more") for note in report.notes)

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from dsmc import Options, load
-from dsmc.checker.api import check
+from dsmc.checker.api import check, check_alone
 from tests.support.generator.shapes.retries import write_endless_retries
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec, open_subject
@@ -51,10 +51,10 @@ def test_a_late_antecedent_and_late_code_are_confirmed(run, faults):
     assert run(COMPLETE + faults, strict=True).surprises == ()
 
 
-def test_a_dead_handler_is_certain(run):
-    unused = run(COMPLETE, DEAD, handler_coverage=True).unused_handlers
-    assert unused.certain
-    assert [point.span.line for point in unused.never] == [18]
+def test_a_dead_handler_is_certain(spec):
+    (job,) = load(spec(UPLOAD.replace("# more", DEAD) + COMPLETE))
+    unused = check_alone(job, Options(threads=1, hunt=False)).unused_handlers
+    assert [(dead.point.span.line, dead.doubt) for dead in unused] == [(18, "")]
 
 
 def test_expect_covered_fails_on_a_dead_handler(run):

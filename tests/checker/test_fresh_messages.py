@@ -106,7 +106,7 @@ NEEDING_REST = {
     + "history b: broadcast<0..4>\nguarantee fifo_order(b)",
 }
 #: For these specs, the search at rest and the whole graph need more states than this.
-FEW_STATES = Options(limits=Limits(states=600), engine="python", threads=1, handler_coverage=False)
+FEW_STATES = Options(limits=Limits(states=600), engine="python", threads=1)
 
 
 @pytest.fixture

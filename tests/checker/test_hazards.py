@@ -20,7 +20,7 @@ from tests.support.generator import generate, load_text
 def codes(spec):
     def list_codes(text, **options):
         (job,) = load(spec(text))
-        options = Options(minimise=False, handler_coverage=False, **options)
+        options = Options(minimise=False, **options)
         return [warning.code for warning in check(job, options).warnings]
 
     return list_codes
@@ -225,7 +225,7 @@ invariant fine { A.1.n <= 2 }
 )
 def test_a_fault_that_never_occurs(spec, fault, impossible):
     (job,) = load(spec(f"{PROTOCOL}faults {{ {fault} }}"))
-    found = check(job, Options(limits=Limits(200), handler_coverage=False)).warnings
+    found = check(job, Options(limits=Limits(200))).warnings
     assert [w.message.split("`")[1] for w in found if w.code == "D816"] == impossible
 
 

@@ -17,9 +17,7 @@ from tests.support.common import ROOT
 from tests.support.invariants import exhaust_memory_share, prove_at_once
 from tests.support.proofs import LOCK
 
-REDUCED = Options(
-    engine="c", compiler="tcc", threads=1, reductions=Reductions(after=0), handler_coverage=False
-)
+REDUCED = Options(engine="c", compiler="tcc", threads=1, reductions=Reductions(after=0))
 LARGE = LOCK.replace("Client[3]", "Client[6]")
 NOTE = "Z3 confirmed an inductive invariant of"
 
@@ -146,5 +144,5 @@ sys.exit("dsmc.search.invariants" in sys.modules)"""
 
 def test_a_default_check_proves_a_large_instance():
     (job, *_) = load(ROOT / "specs/redlock.dsm", Overrides(("NODES=7", "TTL=4")))
-    options = Options(limits=Limits(states=3_000_000), handler_coverage=False)
+    options = Options(limits=Limits(states=3_000_000))
     assert NOTE in check(job, options, on_smaller=None).result("exclusive").note

@@ -87,7 +87,7 @@ def test_the_bounded_search_reports_the_growth_and_decides_nothing(cause, report
 def decide(spec, *constants, **options):
     (job,) = load(spec(PINGS), Overrides(constants))
     limits = Limits(states=2_000_000)
-    return check(job, Options(limits=limits, threads=1, handler_coverage=False, **options))
+    return check(job, Options(limits=limits, threads=1, **options))
 
 
 def test_the_failure_detector_is_decided_within_a_million_states(spec):

@@ -17,7 +17,7 @@ from tests.support.common import ROOT, words
 from tests.support.results import has_note
 
 DATA = ROOT / "tests/data/lost_self_loops"
-OPTIONS = Options(engine="c", hunt=False, handler_coverage=False)
+OPTIONS = Options(engine="c", hunt=False)
 REDUCED = at_once(Reductions(quiescence=False))
 RECALLED = "the phases that had finished"
 

@@ -11,7 +11,7 @@ from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.python import layout
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import check, load
+from dsmc.checker.api import check, check_alone, load
 from dsmc.checker.options import Options
 from dsmc.ir import ops
 from dsmc.reduce.protocol import network
@@ -83,10 +83,10 @@ def test_twice_the_types_give_twice_the_code(write):
 
 
 def test_every_unused_handler_is_still_found(spec):
-    report = check(*load(spec(write_chain(FEW))), Options(threads=1))
-    (never,) = report.unused_handlers.never
-    assert f"M{FEW + 1}" in never.name
-    assert report.unused_handlers.certain
+    report = check_alone(*load(spec(write_chain(FEW))), Options(threads=1))
+    (dead,) = report.unused_handlers
+    assert f"M{FEW + 1}" in dead.point.name
+    assert not dead.doubt
 
 
 def list_steps(system):

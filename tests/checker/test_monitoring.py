@@ -84,7 +84,7 @@ def test_mutants_of_the_ladder(name, right, wrong, violated, spec):
 def reduced(spec):
     def run(text, reductions=MONITORS):
         (job,) = load(spec(text))
-        return check(job, Options(reductions=at_once(reductions), handler_coverage=False))
+        return check(job, Options(reductions=at_once(reductions)))
 
     return run
 
@@ -139,7 +139,7 @@ role Runner[2] {
 guarantee all_or_compensated(h)
 """
     (job,) = load(spec(text))
-    options = Options(reductions=at_once(Reductions()), minimise=False, handler_coverage=False)
+    options = Options(reductions=at_once(Reductions()), minimise=False)
     result = check(job, options).result("all_or_compensated_at_rest")
     assert (result.steps, result.shortest) == (5, True)
 

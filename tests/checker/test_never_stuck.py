@@ -23,7 +23,7 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 from tests.support.specs.stuck import DESIGNS, LIMITS
 
-PLAIN = Options(threads=1, handler_coverage=False, minimise=False)
+PLAIN = Options(threads=1, minimise=False)
 REDUCED = replace(PLAIN, reductions=Reductions(after=0))
 
 

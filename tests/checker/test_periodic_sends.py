@@ -27,7 +27,7 @@ faults {{ {faults} }}
 STAYS = "invariant stays { Store.expired implies Store.ttl == 0 }"
 ONE, TWO = "send Renew to Store", "send Renew to Store; send Beat to Store"
 #: Minimising and finding unused handlers would take most of the time, and are tested elsewhere.
-BRIEF = {"threads": 1, "minimise": False, "handler_coverage": False}
+BRIEF = {"threads": 1, "minimise": False}
 
 
 @pytest.fixture

@@ -30,7 +30,7 @@ from tests.support.common import system_of, words
 from tests.support.specs.reductions import SPECS
 
 CASES = Path(__file__).parents[1] / "data" / "planning"
-OPTIONS = Options(engine="python", minimise=False, handler_coverage=False)
+OPTIONS = Options(engine="python", minimise=False)
 AT_ONCE = replace(OPTIONS, reductions=at_once(Reductions()))
 
 

@@ -62,7 +62,7 @@ def write(tmp_path):
 
 
 def decide(job, **options):
-    options = Options(threads=1, compiler="tcc", handler_coverage=False, **options)
+    options = Options(threads=1, compiler="tcc", **options)
     report = check_program(job, program_of(job), options)
     return next(result for result in report.results if result.name == "spec")
 

@@ -13,7 +13,7 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.repetition import list_resent_kinds
 from tests.support.common import ROOT, words
 
-OPTIONS = Options(threads=1, engine="python", handler_coverage=False)
+OPTIONS = Options(threads=1, engine="python")
 SENDER = """message Ask
 message Answer
 role Client { var done: bool = false; var tries: 0..2 = 0; CODE }

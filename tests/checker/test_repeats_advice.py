@@ -16,7 +16,7 @@ from dsmc.engine.stop import time_limit
 from dsmc.reports.commands.check import report_text
 from tests.support.common import words
 
-OPTIONS = Options(threads=1, engine="python", handler_coverage=False, limits=Limits(states=2_000))
+OPTIONS = Options(threads=1, engine="python", limits=Limits(states=2_000))
 HEARTBEATS = """network fifo
 message Heartbeat(time: 0..12) MODE
 message Update MODE

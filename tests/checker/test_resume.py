@@ -35,9 +35,7 @@ role Reader[2] {
 guarantee monotonic_reads(reg)
 guarantee read_your_writes(reg)
 """
-OPTIONS = Options(
-    engine="c", compiler="tcc", threads=1, reductions=Reductions(after=20), handler_coverage=False
-)
+OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=Reductions(after=20))
 
 
 def forget_numbers():

@@ -69,9 +69,7 @@ DESIGNS = list_designs()
 @pytest.mark.parametrize("name", DESIGNS)
 def test_the_bug_stays_reported(spec, name):
     text = re.sub(r"quiescent real .*", "", resend_forever(DESIGNS[name]))
-    options = Options(
-        limits=Limits(states=200_000), threads=1, minimise=False, handler_coverage=False, first=True
-    )
+    options = Options(limits=Limits(states=200_000), threads=1, minimise=False, first=True)
     results = check(*load(spec(text)), options, on_smaller=None).results
 
     violated = [result for result in results if result.word == "violated"]

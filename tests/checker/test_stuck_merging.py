@@ -14,7 +14,7 @@ from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 
-PLAIN = Options(threads=1, handler_coverage=False, engine="python", reductions=NO_REDUCTIONS)
+PLAIN = Options(threads=1, engine="python", reductions=NO_REDUCTIONS)
 #: With these, nothing but the reduced graph can complete a proof.
 MERGING = replace(PLAIN, reductions=Reductions(after=0, quiescence=False, subsystems=False))
 ONLY_MERGING = replace(PLAIN, reductions=replace(NO_REDUCTIONS, local_steps=True, after=0))

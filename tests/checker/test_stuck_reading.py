@@ -50,7 +50,7 @@ quiescent back { n == 0 }
 def run(spec):
     def check_text(text, *constants, cache=None, **options):
         (job,) = load(spec(text), Overrides(constants))
-        options = Options(**{"threads": 1, "handler_coverage": False, "minimise": False} | options)
+        options = Options(**{"threads": 1, "minimise": False} | options)
         return check(job, options, cache=cache)
 
     return check_text

@@ -50,7 +50,7 @@ REPEAT_GETS_NO_REPLY = SAGA.replace(UNDO, UNDO + "    if status[o] == closed { r
 def run(spec):
     def check_text(text, *constants, **options):
         (job,) = load(spec(text), Overrides(constants))
-        return check(job, Options(threads=1, handler_coverage=False, minimise=False, **options))
+        return check(job, Options(threads=1, minimise=False, **options))
 
     return check_text
 

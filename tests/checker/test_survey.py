@@ -71,11 +71,8 @@ def test_c_needs_no_runs_in_python(spec, monkeypatch):
 def test_a_search_decides_what_no_run_shows(engine, spec):
     text = STORE.replace("process {", "var idle: bool = true\n  process { if not idle {")
     text = text.replace("-> 1\n  }", "-> 1\n  } }")
-    report = api.check(*dsmc.load(spec(text)), choose_options(engine))
-    assert report.result("linearizable").vacuity.whole
-    assert report.unused_handlers.certain
-    assert [point.name for point in report.unused_handlers.never] == [
-        "Client on Done",
-        "Server on Put",
-    ]
+    report = dsmc.check(*dsmc.load(spec(text)), choose_options(engine))
+    assert any("linearizable holds non-vacuously" in unmet.expected for unmet in report.surprises)
+    unused = {dead.point.name: dead.doubt for dead in report.unused_handlers}
+    assert unused == {"Client.Done": "", "Server.Put": ""}
     assert "D816" in [warning.code for warning in report.warnings]

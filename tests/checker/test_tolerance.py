@@ -14,7 +14,7 @@ from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Overrides
 from dsmc.ir.faults import FAULTS, Takes
 
-PLAIN = Options(minimise=False, handler_coverage=False)
+PLAIN = Options(minimise=False)
 
 RELAY = """spec relay
 const LIMIT: 0..2 = 2

@@ -128,9 +128,9 @@ CASES = [
     (REPLICAS, "convergent", "h.apply(0); h.show(1)", ""),
 ]
 WAYS = {
-    "plain": Options(reductions=NO_REDUCTIONS, handler_coverage=False),
-    "reduced": Options(reductions=Reductions(after=0), handler_coverage=False),
-    "c": Options(engine="c", threads=1, handler_coverage=False),
+    "plain": Options(reductions=NO_REDUCTIONS),
+    "reduced": Options(reductions=Reductions(after=0)),
+    "c": Options(engine="c", threads=1),
 }
 
 

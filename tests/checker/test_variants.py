@@ -17,7 +17,7 @@ from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.variants import derive, set_budget
 
-PLAIN = Options(engine="python", handler_coverage=False)
+PLAIN = Options(engine="python")
 #: The second branch of `work` changes only what a guarantee records.
 RECORDING = """history h: register<0..1>
 role A {{

@@ -159,7 +159,6 @@ def test_violation_survives_a_limit_that_expires_between_phases(write, monkeypat
     ("phase", "option", "code"),
     [
         ("measure_coverage", "--coverage", 0),
-        ("find_unused_handlers", "--all", 0),
         ("find_uncovered", "--all", 3),
     ],
 )

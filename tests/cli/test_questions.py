@@ -98,7 +98,6 @@ def test_an_error_points_into_the_expression_once(ask, option):
         (["--invariant", "x"], "D301"),
         (["--invariant", "small"], "`--property small`"),
         (["--show", "once"], "D723"),
-        (["--reach", "true", "--strict"], "D724"),
         (["--show", "x", "--quiet"], "D724"),
     ],
 )

@@ -107,23 +107,23 @@ def list_advice(output):
     ],
 )
 def test_a_weakness_fails_until_its_line_is_added(run, command, name, line):
-    plain_code = {"unused": 0, "vacuous": 3}.get(line.split()[-1], 1)
-    assert run(f"{command} {name}.dsm").exit_code == plain_code
-    strict = run(f"{command} {name}.dsm --strict")
+    lenient_code = {"unused": 0, "vacuous": 3}.get(line.split()[-1], 1)
+    assert run(f"{command} {name}.dsm --no-strict").exit_code == lenient_code
+    strict = run(f"{command} {name}.dsm")
     has_dead_code = any(advice.endswith("unused") for advice in list_advice(strict.output))
-    assert strict.exit_code == (1 if has_dead_code else plain_code)
+    assert strict.exit_code == (1 if has_dead_code else lenient_code)
     assert line in list_advice(strict.output)
 
     add_to_last_model(f"{name}.dsm", list_advice(strict.output))
     assert run(f"{command} {name}.dsm --strict").exit_code == 0
-    assert run(f"{command} {name}.dsm").exit_code == 0
+    assert run(f"{command} {name}.dsm --no-strict").exit_code == 0
 
 
 def test_a_spec_without_models_is_advised_one_model(run):
     write(Path("vacuous.dsm").read_text().partition("model")[0])
-    (model,) = list_advice(run("check spec.dsm --strict").output)
+    (model,) = list_advice(run("check spec.dsm").output)
     write(Path("spec.dsm").read_text() + model)
-    assert run("check spec.dsm --strict").exit_code == 0
+    assert run("check spec.dsm").exit_code == 0
 
 
 def test_a_violated_reading_is_shown_and_drawn(run):
@@ -150,7 +150,7 @@ def test_an_accepted_excuse_hides_no_other(run):
     guarantee total_order(b)
     model m { expect total_order excuses no_duplication }
     """)
-    advice = list_advice(run("test spec.dsm --strict").output)
+    advice = list_advice(run("test spec.dsm").output)
     assert advice == ["expect total_order excuses uniform_total_order"]
 
 
@@ -161,17 +161,17 @@ def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     role Flow {{
       on start {{
         s[self].begin; s[self].step(1)
-        either {{ skip }} or {{ for n in 1..{refunds} {{ s[self].compensate(1) }}; s[self].end }}
+        either {{ skip }} or {{ s[self].step(2); s[self].end }} or {{ for n in 1..{refunds} {{ s[self].compensate(1) }}; s[self].end }}
       }}
     }}
     guarantee all_or_compensated(s)
     model m {{ expect all_or_compensated holds; expect all_or_compensated_at_rest violated }}
     """)
-    result = run("test spec.dsm --strict")
+    result = run("test spec.dsm")
     assert result.exit_code == code
     assert ("exactly_once violated" in run("test spec.dsm").output) == bool(code)
     add_to_last_model("spec.dsm", list_advice(result.output))
-    assert run("test spec.dsm --strict").exit_code == 0
+    assert run("test spec.dsm").exit_code == 0
 
 
 def replace_search_of_readings(monkeypatch, search):
@@ -189,11 +189,11 @@ def leave_readings_unknown(monkeypatch, reason):
 
 def test_a_line_accepts_a_reading_that_no_limit_can_decide(run, monkeypatch):
     leave_readings_unknown(monkeypatch, "it is not supported")
-    result = run("test free_refund.dsm --strict")
+    result = run("test free_refund.dsm")
     assert result.exit_code == 3
     assert "raise the limit" not in result.output
     add_to_last_model("free_refund.dsm", list_advice(result.output))
-    assert run("test free_refund.dsm --strict").exit_code == 0
+    assert run("test free_refund.dsm").exit_code == 0
 
 
 def test_no_higher_limit_is_advised_after_an_interrupt(run, monkeypatch):
@@ -201,7 +201,7 @@ def test_no_higher_limit_is_advised_after_an_interrupt(run, monkeypatch):
         raise KeyboardInterrupt
 
     replace_search_of_readings(monkeypatch, interrupt)
-    output = run("check free_refund.dsm --strict").output
+    output = run("check free_refund.dsm").output
     assert "raise the limit" not in output
     assert "check it again and let the search finish" in output
 
@@ -232,7 +232,7 @@ def test_an_uncovered_violation_fails_a_model_that_expects_none(run, lines, code
 def test_a_part_of_a_guarantee_must_hold_beside_an_expected_violation(run):
     add_to_last_model("broken_chain.dsm", ["expect unpaid violated"])
     write(Path("broken_chain.dsm").read_text() + "invariant unpaid { not Bank.paid }")
-    advice = list_advice(run("test spec.dsm --strict").output)
+    advice = list_advice(run("test spec.dsm").output)
     assert advice == ["expect all_or_compensated_at_rest violated"]
 
 
@@ -276,14 +276,14 @@ def test_expect_acid_holds_covers_all_four_letters(run, rest, code):
 
 def test_all_kinds_of_code_are_dead_unless_one_model_runs_them(run):
     write(ALL_KINDS_OF_CODE)
-    advice = list_advice(run("test spec.dsm --strict").output)
+    advice = list_advice(run("test spec.dsm").output)
     names = "dim A.late A.ask A.Answer A.receive_timeout A.blocked B.q.deliver B.Ask B.Ask_2"
     assert advice == [f"expect {name} unused" for name in names.split()]
     add_to_last_model("spec.dsm", advice)
-    assert run("test spec.dsm --strict").exit_code == 0
+    assert run("test spec.dsm").exit_code == 0
 
     write(ALL_KINDS_OF_CODE + "model lively { const ON = true }")
-    assert run("test spec.dsm --strict").exit_code == 0
+    assert run("test spec.dsm").exit_code == 0
 
 
 @pytest.mark.parametrize(("stock", "code"), [(0, 0), (1, 3)])
@@ -300,7 +300,7 @@ def test_a_search_settles_the_vacuity_that_a_proof_left_open(run, stock, code, m
     monkeypatch.setattr("dsmc.checker.strategies.explicit.build_results", leave_open)
     unused = "SoldOut" if stock else "Reserved"
     add_to_last_model("vacuous_2.dsm", [f"const STOCK = {stock}", f"expect Order.{unused} unused"])
-    result = run("test vacuous_2.dsm --strict")
+    result = run("test vacuous_2.dsm")
     assert result.exit_code == code
     assert "that is unknown" not in result.output
 
@@ -320,10 +320,10 @@ def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(run, guard, se
     model real {{}}
     model broken {{ const {setting}; expect small violated }}
     """)
-    result = run("test spec.dsm --strict")
+    result = run("test spec.dsm")
     assert result.exit_code == code
     add_to_last_model("spec.dsm", list_advice(result.output))
-    assert run("test spec.dsm --strict").exit_code == 0
+    assert run("test spec.dsm").exit_code == 0
 
 
 def test_a_needless_line_fails_in_a_bug_model_too(run):
@@ -333,7 +333,7 @@ def test_a_needless_line_fails_in_a_bug_model_too(run):
     model broken {{ const BUG = true; expect small violated; expect up unused }}
     """)
     for _ in ("cold", "cached"):
-        result = run("test spec.dsm --strict")
+        result = run("test spec.dsm")
         assert result.exit_code == 1
         assert "expected: up unused; found: it runs" in result.output
 
@@ -351,9 +351,9 @@ def test_a_limit_does_not_let_a_bug_model_keep_code_alive(run):
     model real { expect whole unknown; expect toggle unused }
     model bug { const BUG = true; expect whole violated }
     """)
-    result = run("test spec.dsm --strict --max-states 50 --no-reductions")
+    result = run("test spec.dsm --max-states 50 --no-reductions")
     assert result.exit_code == 3, result.output
-    assert "expected: all code runs; found: that is unknown" in result.output
+    assert "expected: repair (spec.dsm:7) runs; found: that is unknown" in result.output
     assert list_advice(result.output) == []
     assert "help: to decide this, raise the limit" in result.output
 
@@ -366,20 +366,19 @@ def test_code_beyond_the_random_walks_is_found_by_a_search(run):
     invariant zero { x == 0 }
     model m { expect zero violated }
     """)
-    assert run("test spec.dsm --strict").exit_code == 0
-    limited = run("test spec.dsm --strict --max-states 50")
+    assert run("test spec.dsm").exit_code == 0
+    limited = run("test spec.dsm --max-states 50")
     assert limited.exit_code == 3
-    assert "expected: all code runs; found: that is unknown" in limited.output
-    assert "reset" not in limited.output
+    assert "expected: reset (spec.dsm:4) runs; found: that is unknown" in limited.output
     assert list_advice(limited.output) == []
-    assert list_advice(run("test spec.dsm --strict --max-states 50").output) == []  # from the cache
+    assert list_advice(run("test spec.dsm --max-states 50").output) == []  # from the cache
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
 def test_the_models_of_a_spec_may_be_in_several_files(run, command):
     write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
-    assert run(f"{command} spec.dsm vacuous_2.dsm --strict").exit_code == 0
-    assert run(f"{command} two_models.dsm --strict").exit_code == 0
+    assert run(f"{command} spec.dsm vacuous_2.dsm").exit_code == 0
+    assert run(f"{command} two_models.dsm").exit_code == 0
 
 
 @pytest.mark.parametrize(
@@ -390,27 +389,66 @@ def test_the_models_of_a_spec_may_be_in_several_files(run, command):
         "check -m empty",
         "check -D STOCK=1",
         "check -p no_surplus",
+        "check --no-strict",
+        "test --no-strict",
     ],
 )
-def test_a_partial_run_says_that_it_does_not_judge_dead_code(run, command):
-    result = run(f"{command} dead_handler.dsm --strict")
+def test_a_run_that_cannot_judge_names_the_code_that_never_ran(run, command):
+    result = run(f"{command} dead_handler.dsm")
     assert result.exit_code == 0
-    assert "not judged" in result.output
+    assert result.output.count("never ran: ") == 1
+    assert "Order.SoldOut (dead_handler.dsm:11)" in result.output
+
+
+def test_the_note_names_every_kind_of_code(run):
+    write(ALL_KINDS_OF_CODE)
+    lines = list_advice(run("check spec.dsm").output)
+    (note,) = json.loads(run("check spec.dsm -D ON=false --json").stdout)[0]["caveats"][:1]
+    assert len(lines) == 9
+    assert [
+        f"expect {name} unused" for name in re.findall(r"(\S+) \(spec", note["message"])
+    ] == lines
+
+
+def test_the_note_names_code_that_a_limit_leaves_undecided(run):
+    write("""
+    const N = 1
+    var x: 0..300
+    action up when x < 300 { x += 1 }
+    action reset when x == 300 { x := 0 }
+    reachable moves { x == N }
+    """)
+    result = run("check spec.dsm -D N=2 --max-states 50 -p moves")
+    assert result.exit_code == 0
+    assert "not seen to run before the search stopped" in result.output
+    assert "reset (spec.dsm:5)" in result.output
+
+
+def test_a_counterexample_alone_gets_no_note(run):
+    write("""
+    var x: 0..3
+    action up when x < 2 { x += 1 }
+    action idle when x == 3 { x := 0 }
+    invariant small { x < 2 }
+    model m { expect small violated }
+    """)
+    result = run("check spec.dsm --no-strict")
+    assert (result.exit_code, "never ran" in result.output) == (0, False)
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
 def test_a_run_that_a_violation_ends_is_not_called_partial(run, command):
     write(f"{COUNTER}action idle when x > 3 {{ x := 0 }}\nmodel m {{ expect all hold }}")
-    result = run(f"{command} spec.dsm --strict")
+    result = run(f"{command} spec.dsm")
     assert result.exit_code == 1
-    assert "not judged" not in result.output
+    assert "never ran" not in result.output
     assert "expect idle unused" not in list_advice(result.output)
 
 
 @pytest.mark.parametrize("command", ["check", "test"])
 def test_naming_only_some_model_files_is_a_partial_run(run, command):
     write('model empty of "vacuous_2.dsm" { const STOCK = 0 }')
-    result = run(f"{command} vacuous_2.dsm --strict")
+    result = run(f"{command} vacuous_2.dsm")
     assert result.exit_code == 0
     assert "not judged: whether fair_refusal" in result.output
     assert "spec.dsm::empty" in result.output
@@ -427,7 +465,7 @@ def test_naming_only_some_model_files_is_a_partial_run(run, command):
 )
 def test_a_neighbour_without_a_model_of_the_spec_changes_nothing(run, text):
     write(text)
-    assert run("test dead_handler.dsm --strict").exit_code == 1
+    assert run("test dead_handler.dsm").exit_code == 1
 
 
 @pytest.mark.parametrize(
@@ -444,15 +482,35 @@ def test_a_property_that_is_vacuous_in_every_model_is_unknown(run, command, code
 def test_python_does_not_judge_some_models_of_a_file():
     (report,) = dsmc.check_strictly(dsmc.load("dead_handler.dsm")[:1])
     assert not report.unmet_expectations
-    assert "not judged" in str(report)
+    assert "never ran: Order.SoldOut" in str(report)
+
+
+def test_python_is_strict_by_default():
+    (job,) = dsmc.load("vacuous.dsm")
+    assert any(unmet.accepted_by.endswith("unused") for unmet in dsmc.check(job).unmet_expectations)
+    lenient = dsmc.check(job, dsmc.Options(fail_on_caveats=False))
+    assert [unmet.accepted_by for unmet in lenient.unmet_expectations] == [
+        "expect replicated vacuous"
+    ]
+    assert lenient.unused_handlers
+
+
+@pytest.mark.parametrize(
+    "overrides", [dsmc.Overrides(constants=("ON=false",)), dsmc.Overrides(faults="")]
+)
+def test_python_does_not_judge_with_other_constants_or_faults(overrides):
+    write(ALL_KINDS_OF_CODE)
+    report = dsmc.check(*dsmc.load("spec.dsm", overrides))
+    assert not report.unmet_expectations
+    assert "never ran: " in str(report)
 
 
 def test_a_selection_judges_the_specs_whose_models_all_run(run):
-    assert run("test dead_handler.dsm two_models.dsm -k dead_handler --strict").exit_code == 1
+    assert run("test dead_handler.dsm two_models.dsm -k dead_handler").exit_code == 1
 
 
 def test_a_failure_of_the_whole_suite_reaches_each_format(run):
-    result = run("test dead_handler.dsm --strict --json --junit j --sarif s --markdown m")
+    result = run("test dead_handler.dsm --json --junit j --sarif s --markdown m")
     first, last = json.loads(result.stdout)
     assert (first["as_expected"], last["as_expected"]) == (True, False)
     assert last["surprises"][0]["accepted_by"] == "expect Order.SoldOut unused"
@@ -464,17 +522,18 @@ def test_a_failure_of_the_whole_suite_reaches_each_format(run):
 def test_python_agrees_with_the_command(run, name):
     reports = dsmc.check_strictly(dsmc.load(f"{name}.dsm"))
     lines = [unmet.accepted_by for report in reports for unmet in report.unmet_expectations]
-    assert lines == list_advice(run(f"test {name}.dsm --strict").output)
+    assert lines == list_advice(run(f"test {name}.dsm").output)
 
 
-@pytest.mark.not_in_ci("pytest dead_handler.dsm-0", "strict-1")
+@pytest.mark.not_in_ci("no-strict", "jobs 2")
 @pytest.mark.parametrize(
     ("arguments", "code", "text"),
     [
-        ("pytest dead_handler.dsm", 0, "runs in no model"),
-        ("pytest dead_handler.dsm::empty --dsmc-strict", 0, "not judged"),
-        ("pytest dead_handler.dsm free_refund.dsm two_models.dsm --dsmc-strict", 1, "2 failed, 3 passed"),
-        ("dsmc test dead_handler.dsm vacuous.dsm --strict --jobs 2", 1, "2 not as expected"),
+        ("pytest dead_handler.dsm --dsmc-no-strict", 0, "never ran: Order.SoldOut"),
+        ("pytest dead_handler.dsm -n 2", 1, "expect Order.SoldOut unused"),
+        ("pytest dead_handler.dsm::empty", 0, "never ran: Order.Reserved"),
+        ("pytest dead_handler.dsm free_refund.dsm two_models.dsm", 1, "2 failed, 3 passed"),
+        ("dsmc test dead_handler.dsm vacuous.dsm --jobs 2", 1, "2 not as expected"),
     ],
 )  # fmt: skip
 def test_other_processes_agree(arguments, code, text):
@@ -486,7 +545,7 @@ def test_other_processes_agree(arguments, code, text):
 
 def test_the_starter_passes(run):
     assert "dsmc check locks.dsm" in run("new locks").output
-    assert run("test locks.dsm --strict").exit_code == 0
+    assert run("test locks.dsm").exit_code == 0
 
 
 GUIDE_MODELS = sorted(path.name for path in ROOT.glob("models/guide/*.dsm"))
@@ -503,7 +562,7 @@ GUIDE_MODELS = sorted(path.name for path in ROOT.glob("models/guide/*.dsm"))
 @pytest.mark.parametrize("name", GUIDE_MODELS)
 def test_the_models_of_the_guide_pass(run, name, monkeypatch):
     monkeypatch.chdir(ROOT)
-    result = run(f"test models/guide/{name} --strict")
+    result = run(f"test models/guide/{name}")
     assert result.exit_code == 0, result.output
 
 
@@ -516,5 +575,5 @@ CHANGES = sorted(path.stem for path in DATA.glob("checkout/changes/*"))
 def test_only_harmless_changes_to_a_checkout_design_pass(run, name):
     """The changes are model-labelled."""
     subprocess.run(["git", "apply", f"changes/{name}.patch"], cwd="checkout", check=True)
-    result = run("test checkout/models --strict")
+    result = run("test checkout/models")
     assert result.exit_code in ((0,) if name.startswith("harmless") else (1, 3))

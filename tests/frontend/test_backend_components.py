@@ -257,7 +257,6 @@ def test_coverage_ignores_hidden_code(spec):
     model m { expect covered }"""
     report = check(*load(spec(DATABASE + text)))
     assert not report.unmet_expectations
-    assert not report.unused_handlers
 
 
 def test_the_new_words_are_still_names(checked):

@@ -91,7 +91,6 @@ def test_emits_change_no_count_verdict_or_reduction(seed):
             engine="python",
             to_the_end=True,
             reductions=reductions,
-            handler_coverage=False,
         )
         report = check(load_text(text), options)
         return words(report), report.statistics.states, report.statistics.applied

@@ -187,7 +187,7 @@ def test_the_c_engine_numbers_shared_constraints(spec):
     eventually stops { R.1.stopped }
     """
     (job,) = load(spec(text))
-    found = words(check(job, Options(engine="c", threads=1, handler_coverage=False)))
+    found = words(check(job, Options(engine="c", threads=1)))
     assert (found["p"], found["other"], found["stops"]) == ("violated", "holds", "holds")
 
 

@@ -48,7 +48,7 @@ def list_cuts(servers, quorum_clients):
 
 
 def list_violated(path, faults, reductions):
-    options = Options(reductions=reductions, minimise=False, handler_coverage=False)
+    options = Options(reductions=reductions, minimise=False)
     report = check(*load(path, Overrides(faults=faults)), options)
     assert {result.word for result in report.results} <= {"holds", "violated"}
     return {result.name for result in report.results if result.word == "violated"}

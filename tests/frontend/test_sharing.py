@@ -42,7 +42,7 @@ def test_a_check_and_its_warnings_inline_and_lower_once(job):
         ) as inlinings,
         mock.patch.object(lower, "_system", wraps=lower._system) as lowerings,
     ):
-        check(job, Options(engine="python", handler_coverage=False))
+        check(job, Options(engine="python"))
     assert (inlinings.call_count, lowerings.call_count) == (1, 1)
 
 

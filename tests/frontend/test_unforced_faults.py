@@ -122,7 +122,7 @@ always eventually opens { Client.1.open or Client.1.done }
 def test_agrees_with_the_definition(seed):
     job = load_text(write_throws(Random(seed)) + PROPERTIES)
     unsplit = lower(program_of(job), tuple(one for one in PASSES if one is not unforce_faults))
-    options = Options(to_the_end=True, minimise=False, handler_coverage=False)
+    options = Options(to_the_end=True, minimise=False)
     assert words(check(job, options)) == decide_by_definition(unsplit)
 
 

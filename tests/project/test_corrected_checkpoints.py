@@ -22,7 +22,6 @@ OPTIONS = Options(
     engine="c",
     compiler="tcc",
     threads=1,
-    handler_coverage=False,
     hunt=False,
     minimise=False,
     reductions=Reductions.none(),

@@ -54,7 +54,7 @@ def resume(tmp_path):
 
 
 def check_afresh(spec):
-    options = Options(reductions=Reductions.none(), handler_coverage=False, minimise=False)
+    options = Options(reductions=Reductions.none(), minimise=False)
     return words(check(load(DATA / f"{spec}.dsm")[0], options))
 
 

@@ -17,7 +17,7 @@ from tests.support.checkpoints import read_files, restore_monotonic_reads, summa
 from tests.support.common import ROOT, words
 
 WRITTEN = Reductions(after=0, partial_order=False, nonblocking=False)
-OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN, handler_coverage=False)
+OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN)
 
 
 @pytest.fixture(autouse=True)

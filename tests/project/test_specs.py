@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dsmc.analyses.cap import cap
-from dsmc.checker.api import Options, check, load
+from dsmc.checker.api import Options, check, check_alone, load
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.frontend.project import Overrides
 from tests.support.common import MODELS, ROOT, SPECS, VARIED_SPECS
@@ -60,10 +60,10 @@ def test_every_spec_has_models() -> None:
 @pytest.mark.parametrize("path", sorted(ROOT.glob("specs/guide/*.dsm")), ids=lambda p: p.stem)
 def test_a_plain_check_of_a_guide_spec_passes_without_warnings(path) -> None:
     (job,) = load(path)
-    report = check(job)
+    report = check_alone(job)
     assert {result.verdict for result in report.results} == {Verdict.HOLDS}
     assert not report.warnings
-    assert not report.unused_handlers
+    assert not report.unmet_expectations
 
 
 _RULED_OUT = ["both_ends_of_a_bridge", "promoted_without_catching_up"]

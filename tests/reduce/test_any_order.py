@@ -28,7 +28,6 @@ def compare(path):
                 compiler="tcc",
                 threads=1,
                 minimise=False,
-                handler_coverage=False,
                 limits=Limits(200_000),
             ),
         )

@@ -13,7 +13,7 @@ STATIC = Reductions(after=0, nonblocking=False)
 
 def explain(path):
     (job,) = load(path)
-    options = Options(reductions=STATIC, engine="python", minimise=False, handler_coverage=False)
+    options = Options(reductions=STATIC, engine="python", minimise=False)
     return reductions_text(check(job, options))
 
 

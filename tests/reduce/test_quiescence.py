@@ -11,7 +11,7 @@ from dsmc.reduce.protocol.network import Network
 from dsmc.reduce.termination import prove_termination
 from tests.support.common import system_of, words
 
-OPTIONS = Options(compiler="tcc", threads=1, minimise=False, handler_coverage=False)
+OPTIONS = Options(compiler="tcc", threads=1, minimise=False)
 RELAY = """message Hop(n: 0..2)
 role R[3] {{ start {{ send Hop(0) to R.1 }}; on Hop(n) {{ {} }} }}
 """

@@ -134,7 +134,6 @@ def list_refusals(spec):
             limits=Limits(300),
             hunt=False,
             minimise=False,
-            handler_coverage=False,
         )
         report = check(*load(spec(text + COUNTER)), options, on_smaller=None)
         return list_declined(report) + list_declined_delays(report)

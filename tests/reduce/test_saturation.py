@@ -20,7 +20,7 @@ from tests.support.saturation import SATURATED, USUAL, compare, write_cancel, wr
 
 
 def decide(text, reductions):
-    options = Options(reductions=reductions, engine="python", handler_coverage=False)
+    options = Options(reductions=reductions, engine="python")
     return check(load_text(text), options)
 
 

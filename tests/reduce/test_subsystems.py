@@ -12,7 +12,7 @@ from tests.support.common import system_of, words
 
 pytestmark = pytest.mark.quick
 
-OPTIONS = Options(engine="python", minimise=False, handler_coverage=False)
+OPTIONS = Options(engine="python", minimise=False)
 ALONE = at_once(only("subsystems"))
 EACH = "invariant p { forall c in C: c.done implies S.1.work[c] }"
 

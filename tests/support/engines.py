@@ -22,7 +22,7 @@ def run_engine(job, way):
     """Return the report of a check or a simulation."""
     if way.startswith("simulate"):
         return simulate(job, Plan(runs=40, depth=6), engine=way.split()[1])
-    return check(job, Options(threads=1, handler_coverage=False, **_OPTIONS[way]), on_smaller=None)
+    return check(job, Options(threads=1, **_OPTIONS[way]), on_smaller=None)
 
 
 def get_engine(report):

@@ -35,7 +35,7 @@ def refuse_wide_divisors(monkeypatch):
 def run(spec):
     def run(text, **options):
         (job,) = load(spec(HEAD + text))
-        options = Options(threads=1, compiler="tcc", handler_coverage=False, **options)
+        options = Options(threads=1, compiler="tcc", **options)
         return check(job, options, on_smaller=None)
 
     return run

@@ -31,7 +31,7 @@ invariant differ { n == 0 or x != y }
 def run(spec):
     def run(text, **options):
         (job,) = load(spec(HEAD + text))
-        return check(job, Options(threads=1, handler_coverage=False, **options))
+        return check(job, Options(threads=1, **options))
 
     return run
 

@@ -23,7 +23,7 @@ LINE = HEAD.count("\n") + 1
 def run(spec):
     def run(text):
         (job,) = load(spec(HEAD + text))
-        return check(job, Options(threads=1, engine="symbolic", handler_coverage=False))
+        return check(job, Options(threads=1, engine="symbolic"))
 
     return run
 

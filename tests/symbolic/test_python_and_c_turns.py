@@ -24,7 +24,7 @@ invariant few { n < 8 }
 CLOCK = """action pass(ms in 1..1000) when x + ms <= TOP { x += ms }
 invariant ordered { y <= x }
 """
-QUICK = {"handler_coverage": False, "hunt": False, "minimise": False}
+QUICK = {"hunt": False, "minimise": False}
 
 
 @pytest.fixture

@@ -33,7 +33,7 @@ pytestmark = pytest.mark.quick
 def run(spec):
     def run(text, **options):
         (job,) = load(spec(text))
-        options = Options(threads=1, compiler="tcc", handler_coverage=False, **options)
+        options = Options(threads=1, compiler="tcc", **options)
         return check(job, options, on_smaller=None)
 
     return run

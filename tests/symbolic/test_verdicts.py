@@ -21,7 +21,7 @@ HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\n"
 def run(spec):
     def run(text, **options):
         (job,) = load(spec(HEAD + text))
-        return check(job, Options(threads=1, handler_coverage=False, **options), on_smaller=None)
+        return check(job, Options(threads=1, **options), on_smaller=None)
 
     return run
 

@@ -142,7 +142,7 @@ def test_quiet_prints_only_headlines_verdicts_and_warnings(run, spec):
     assert result.exit_code == 1
 
     idle = "message Put\nrole A { var n: 0..1; on Put { n := 1 } }\ninvariant p { A.n == 0 }"
-    assert re.search("handler never ran|warning", run(spec(idle), "--quiet").output)
+    assert "never ran: A.Put" in run(spec(idle), "--quiet", "--no-strict").output
 
 
 def test_quiet_still_warns_that_a_checkpoint_was_not_written(run, spec, tmp_path, monkeypatch):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from bench.planted.edits import Edit, Fault
 
 _STRICT = "cli/test_strict.py::test_"
+_GOALS = "checker/test_missed_goals.py::test_"
 _CACHED = "cli/test_cached_suite.py::test_"
 
 FAULTS = {
@@ -31,6 +32,32 @@ FAULTS = {
     "strict: a stopped search for dead code is conclusive": Fault(
         f"{_STRICT}code_beyond_the_random_walks_is_found_by_a_search",
         Edit("checker.review.dead_code", "if not found.certain:", "if False:"),
+    ),
+    "strict: other constants are judged as the declared ones": Fault(
+        f"{_STRICT}python_does_not_judge_with_other_constants_or_faults",
+        Edit(
+            "frontend.project",
+            "span.source.name == COMMAND_LINE for span in spans",
+            "False for span in spans",
+        ),
+    ),
+    "strict: a handler of any role receives a message": Fault(
+        "checker/test_unreceived_messages.py::test_the_handler_of_another_role_does_not_count",
+        Edit(
+            "checker.coverage.unreceived", "by_role[role] if role else by_any_role", "by_any_role"
+        ),
+    ),
+    "strict: an abort counts as a commit": Fault(
+        f"{_GOALS}a_commit_guarantee_needs_a_run_that_commits",
+        Edit("frontend.lower.occurrences", "self._need.is_success and event.args", "False"),
+    ),
+    "strict: a compensated saga counts as a success": Fault(
+        f"{_GOALS}a_saga_guarantee_needs_a_saga_that_succeeds",
+        Edit("frontend.lower.occurrences", "event.does(*need.undone_by)", "False"),
+    ),
+    "strict: a goal may be true at the start": Fault(
+        f"{_GOALS}a_wait_that_is_over_at_the_start_is_vacuous",
+        Edit("checker.review.initial_goals", "number in outcome.ledger.without_run", "False"),
     ),
     "strict: a cached pass survives an edit": Fault(
         f"{_CACHED}an_edit_to_any_file_is_noticed",

@@ -1,1 +1,1 @@
-"""Compares a report with the expectations that need checks of their own, and with `--strict`."""
+"""Compares a report with the expectations that need checks of their own, and with the other models."""

@@ -8,7 +8,6 @@ from typing import Any
 
 from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.base.caching import cached_property
-from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen
 from dsmc.base.source import Span
 from dsmc.checker.coverage.instrument import Guard, Instrumented, instrumented
@@ -24,7 +23,6 @@ from dsmc.search.python import PythonSpace
 
 #: What a model that expects to be covered expects to be passed.
 REQUIRED = (Sort.ACTION, Sort.STEP, Sort.FAULT)
-_NEXT_STEP = "see `dsmc check --coverage`"
 
 
 class Coverage(Frozen):
@@ -48,17 +46,6 @@ class Passed(Frozen):
     never: tuple[Point, ...]
     certain: bool
     why: str = ""
-
-    def list_caveats(self) -> list[Caveat]:
-        """Return a caveat for each point, all of which are handlers. A partial search accuses none."""
-        if not self.certain:
-            text = f"not checked for handlers that never run ({self.why})"
-            return [Caveat(CaveatKind.INCOMPLETE_REVIEW, text)]
-        caveats = []
-        for point in self.never:
-            text = f"handler never ran: {point.cite()}; {_NEXT_STEP}"
-            caveats.append(Caveat(CaveatKind.DEAD_CODE, text, span=point.span))
-        return caveats
 
 
 def coverage(program: Program, limits: Limits, watch: Watcher | None = None) -> Coverage:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
@@ -42,6 +43,15 @@ class Point(Frozen):
         """Return the name, with the file and the line if it has any."""
         file = self.span.source.name
         return f"{self.name} ({file}:{self.span.line})" if file else self.name
+
+
+class DeadCode(NamedTuple):
+    """Code that no run was found to pass. With a `doubt`, some search stopped early."""
+
+    point: Point
+    doubt: str = ""
+    #: Whether it does run in a bug model.
+    needs_bug: bool = False
 
 
 class Marked(Frozen):

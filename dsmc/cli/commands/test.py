@@ -149,7 +149,7 @@ def test(
     limits = Limits(max_states, max_time, max_memory)
     options = Options(
         limits=limits, engine=engine, threads=threads, reductions=reductions,
-        strict=vacuity == "error", minimise=not no_minimise, handler_coverage=False,
+        strict=vacuity == "error", minimise=not no_minimise,
         workers=workers, cluster=cluster, fail_on_caveats=strict, keep_going=keep_going or update,
     )  # fmt: skip
     if not items:

@@ -21,7 +21,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.reports.cases import UNDECIDED, UNMET, Case, Finding, Status
 from dsmc.reports.guarantees import find_failed_part, map_parts, rename_parts
-from dsmc.reports.json import describe_surprise
+from dsmc.reports.json import describe_surprise, describe_unused_code
 from dsmc.traces.page.document import Cell
 
 
@@ -130,7 +130,7 @@ def add_suite_findings(case: Case, job: Job, found: SuiteFindings) -> Case:
         section = replace(section, notes=[*section.notes, *map(click.unstyle, lines)])
     data = case.data
     if data:
-        data = data | basis.as_data()
+        data = data | basis.as_data() | {"unused_handlers": describe_unused_code(found.unused)}
     text = "".join(f"  {line}\n" for line in lines)
 
     case = replace(

@@ -9,7 +9,7 @@ from dsmc.analyses.explorer.paths import describe_path, encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
-from dsmc.checker.api import check_design
+from dsmc.checker.api import check_alone
 from dsmc.checker.options import Options
 from dsmc.cli.options import describe_stop, known_answers
 from dsmc.engine.outcome import Limits
@@ -88,7 +88,7 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
         with catch_stop() as caught:
             job = Workspace(file, model, overrides).find_job(model)
             options = Options(limits=Limits(seconds=seconds), keep_going=True)
-            report = check_design(job, options, cache=known_answers(), on_smaller=None)
+            report = check_alone(job, options, cache=known_answers(), on_smaller=None)
             document = build_check_document(report)
             sections = [render_section(document, get_basis(report), _view_with_path)]
             return pack_sections(sections, group_failures(sections))

@@ -20,7 +20,14 @@ from tests.support.laws.law import AGREES, Law, differ, skip
 from tests.support.laws.subject import MAX_STATES
 
 PASSED, FAILED, UNKNOWN = 0, 1, 3
-COMMANDS = ("check", "test", "check --strict", "test --strict", "pytest", "pytest --dsmc-strict")
+COMMANDS = (
+    "check",
+    "test",
+    "check --no-strict",
+    "test --no-strict",
+    "pytest",
+    "pytest --dsmc-no-strict",
+)
 _IMPLICIT = (y.NoError, y.Assertion, y.NoDeadlock)
 _WORDS = ("holds", "violated")
 
@@ -101,7 +108,7 @@ def run_command(command, path):
     """Return the exit code of a command, and the JSON report of the same check."""
     program, *flags = command.split()
     if program == "pytest":
-        _, report = run_command("test --strict" if flags else "test", path)
+        _, report = run_command("test --no-strict" if flags else "test", path)
         arguments = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", path.name, *flags]
         ran = subprocess.run(arguments, cwd=path.parent, capture_output=True, check=False)
         return ran.returncode, report
@@ -117,7 +124,7 @@ def run_command(command, path):
 def compare_exit_code(subject, model, command):
     """Return the outcome of one command on a spec with a model."""
     found, report = run_command(command, subject.write(subject.text + model.write()))
-    is_strict = command.endswith("strict")
+    is_strict = not command.endswith("no-strict")
     if _is_ambiguous(model, report):
         return skip("the report leaves the code open")
 

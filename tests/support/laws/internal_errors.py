@@ -14,7 +14,7 @@ from tests.support.laws.subject import ORDINARY, strip_model
 
 #: The warnings of a defect in a reduction, in a proof, or in an explanation.
 _CONTAINED_ERRORS = ("D820", "D821", "D822", "D825", "D847")
-_AS_BY_USERS = replace(ORDINARY, limits=Limits(states=10_000), handler_coverage=True)
+_AS_BY_USERS = replace(ORDINARY, limits=Limits(states=10_000))
 
 
 def check_without_errors(subject, _):

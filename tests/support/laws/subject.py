@@ -42,11 +42,10 @@ PLAIN = Options(
     compiler="tcc",
     threads=1,
     minimise=False,
-    handler_coverage=False,
     hunt=False,
 )
 #: A check as users run it, with reductions, minimised counterexamples and the faults that they need.
-ORDINARY = Options(limits=PLAIN.limits, compiler="tcc", threads=1, handler_coverage=False)
+ORDINARY = Options(limits=PLAIN.limits, compiler="tcc", threads=1)
 
 
 @dataclass(frozen=True)
@@ -158,7 +157,7 @@ def omit_explanations():
 
     with (
         mock.patch.object(Evidence, "_describe_run", judge),
-        mock.patch("dsmc.checker.api.review_guarantees", lambda _, report: report),
+        mock.patch("dsmc.checker.api.review_vacuity", lambda _, report: report),
     ):
         yield
 

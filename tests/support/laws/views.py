@@ -102,7 +102,7 @@ def check_probes(subject, rng):
         job = strip_model(variant.job)
         program = derive(job, properties=()).program
         yield from _compare_probes(job, program, _probe_faults, CheckPurpose.IMPOSSIBLE_FAULTS)
-        yield from _compare_probes(job, program, _probe_handlers, CheckPurpose.HANDLERS)
+        yield from _compare_probes(job, program, _probe_handlers, CheckPurpose.DEAD_CODE)
 
 
 def _probe_faults(program):

@@ -36,7 +36,6 @@ _OPTIONS = Options(
     engine="python",
     threads=1,
     minimise=False,
-    handler_coverage=False,
     hunt=False,
 )
 #: The reference interpreter has one pair of words for witnesses and scenarios.

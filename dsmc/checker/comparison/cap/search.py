@@ -31,7 +31,7 @@ from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report
 from dsmc.checker.readings.rows import apply_readings
 from dsmc.checker.results import Result, Vacuous
-from dsmc.checker.review.table import review_guarantees
+from dsmc.checker.review.table import review_vacuity
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.verdicts import doubt_if_time_stops, find_named_result
 from dsmc.engine.outcome import Verdict
@@ -302,7 +302,7 @@ def _review_vacuity(variant: JobVariant, options: Options, wider: Report) -> Rep
         job = infer_endless_calls(variant.job)
         program = replace(variant, job=job).program
         check = CheckContext(job, options, Runner(options.limits), program=program)
-        return review_guarantees(check, replace(wider, job=job, attempts=(), warnings=()))
+        return review_vacuity(check, replace(wider, job=job, attempts=(), warnings=()))
 
     return run_limited(
         review,

@@ -1,5 +1,5 @@
 """Judges what only all models of a spec show together.
 
 A property that is vacuous in every model is unknown, and a spec that no model checks is an error. Code that
-runs in no model gets a warning, which `--strict` turns into a failure.
+runs in no model fails the run, unless `--no-strict` is given.
 """

@@ -3,7 +3,7 @@
 A check that ends as unknown can miss a real bug. A smaller instance is searched completely, so it catches
 every bug that it is large enough for. The user must know which runs it leaves out.
 
-The model must pass `dsmc test --strict`, which asks for more than verdicts. For example, a timeout that needs
+The model must pass `dsmc test`, which asks for more than verdicts. For example, a timeout that needs
 six peers is dead code among three. So the model is checked as it would be pasted, before it is offered.
 """
 
@@ -14,12 +14,12 @@ from collections.abc import Callable, Iterator, Sequence
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.limits import require_time, use_allowance
 from dsmc.base.phases import phase
+from dsmc.checker.coverage.points import DeadCode
 from dsmc.checker.details.configuration import read_configuration
 from dsmc.checker.inputs.other_models import list_own_files
 from dsmc.checker.options import Options, Report, SmallerInstance, SmallerModel
 from dsmc.checker.review.dead_code import (
     CheckedModel,
-    DeadCode,
     find_dead_code,
     locate_running_code,
 )
@@ -32,7 +32,7 @@ from dsmc.frontend.syntax.parser import parse
 from dsmc.ir import system as y
 
 _SLOW_TIMEOUTS = ".SLOW_TIMEOUTS"
-_UNTESTED = "# This model is untested. `dsmc test --strict` shows any line that it lacks."
+_UNTESTED = "# This model is untested. `dsmc test` shows any line that it lacks."
 
 #: Checks a model as the commands do, without smaller instances. Raises `Mistakes`.
 ModelCheck = Callable[[Job, Options], Report]
@@ -97,9 +97,7 @@ def _test_model(
         return None
 
     limits = Limits(options.limits.states, memory=options.limits.memory)
-    strict = Options(
-        limits=limits, threads=options.threads, fail_on_caveats=True, handler_coverage=False
-    )
+    strict = Options(limits=limits, threads=options.threads)
     try:
         report = check(jobs[-1], strict)
     except Mistakes:

@@ -18,7 +18,7 @@ from dsmc.checker.nested import CheckContext, run_nested
 from dsmc.checker.nested.purposes import CheckPolicy, CheckPurpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.results import Result
-from dsmc.checker.review.table import review_guarantees
+from dsmc.checker.review.table import review_vacuity
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
@@ -60,7 +60,7 @@ class Trial:
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
-        self._variant = ProgramVariant.compile(smaller, review_guarantees)
+        self._variant = ProgramVariant.compile(smaller, review_vacuity)
         self._variant = self._variant._replace(shortcut=precedent.shortcut)
         self.traits = self._variant.traits
         #: The most choices of one step, times the most values that a quantifier goes through for each.

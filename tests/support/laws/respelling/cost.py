@@ -37,7 +37,7 @@ from tests.support.meaning.outcome import Outcome, describe_rejection
 _FACTOR, _FREE_WORK = 5, 1.0
 #: The address space of a run, in bytes. A wider type can make one allocation exhaust the machine.
 _MEMORY = 6 << 30
-_OPTIONS = Options(threads=1, minimise=False, handler_coverage=False)
+_OPTIONS = Options(threads=1, minimise=False)
 #: The rewrites of a group are applied in a row, which saves checks.
 GROUPS = {"durations": (SCALE_DURATIONS,), "spelling": (WIDEN_TYPE, *expressions.REWRITES)}
 
