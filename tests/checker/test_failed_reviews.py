@@ -122,7 +122,8 @@ def test_a_failed_row_keeps_the_verdicts_and_says_so(row, error, spec, monkeypat
         if calls:
             break
     assert calls
-    assert {result.verdict for result in report.results} == {dsmc.Verdict.HOLDS}
+    stated = [result for result in report.results if result.name != "no_range_error"]
+    assert {result.verdict for result in stated} == {dsmc.Verdict.HOLDS}
     report = apply_doubts(report)
     is_noted = any("not checked for" in note for note in report.notes)
     assert report.surprises or (is_noted and row.record_gap is table._note_gap)

@@ -54,7 +54,8 @@ def test_a_late_antecedent_and_late_code_are_confirmed(run, faults):
 def test_a_dead_handler_is_certain(spec):
     (job,) = load(spec(UPLOAD.replace("# more", DEAD) + COMPLETE))
     unused = check_alone(job, Options(threads=1, hunt=False)).unused_handlers
-    assert [(dead.point.span.line, dead.doubt) for dead in unused] == [(18, "")]
+    doubts = {dead.point.name: dead.doubt for dead in unused}
+    assert doubts == {"Server.Put_2": "", "Client.Nack": ""}
 
 
 def test_expect_covered_fails_on_a_dead_handler(run):

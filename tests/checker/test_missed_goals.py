@@ -61,7 +61,10 @@ def test_a_commit_guarantee_needs_a_run_that_commits(explain, guarantee):
         ("s.begin; s.step(1); s.step(2); s.compensate(2); s.compensate(1); s.end", False),
         ("s[self].begin; s[self].step(1); s[self].cancel(1); s[self].end", False),
         ("s[self].begin; s[self].step(1); s[self].compensate(1); s[self].end(ok)", False),
-        ("s[self].begin; s[self].step(1); s[self].compensate(1); s[self].step(2); s[self].end(true, {2})", True),
+        (
+            "s[self].begin; s[self].step(1); s[self].compensate(1); s[self].step(2); s[self].end(true, {2})",
+            True,
+        ),
         # One saga ends while a step of the other is in effect.
         (
             "s[(self, 1)].begin; s[(self, 1)].step(1); s[(self, 2)].begin; s[(self, 2)].end;"
@@ -69,7 +72,7 @@ def test_a_commit_guarantee_needs_a_run_that_commits(explain, guarantee):
             False,
         ),
     ],
-)  # fmt: skip
+)
 def test_a_saga_guarantee_needs_a_saga_that_succeeds(explain, guarantee, body, succeeds):
     text = SAGA.replace("GUARANTEE", guarantee).replace("BODY", f"on start {{ {body} }}")
     reason = explain(text)

@@ -71,8 +71,9 @@ def test_c_needs_no_runs_in_python(spec, monkeypatch):
 def test_a_search_decides_what_no_run_shows(engine, spec):
     text = STORE.replace("process {", "var idle: bool = true\n  process { if not idle {")
     text = text.replace("-> 1\n  }", "-> 1\n  } }")
-    report = dsmc.check(*dsmc.load(spec(text)), choose_options(engine))
-    assert any("linearizable holds non-vacuously" in unmet.expected for unmet in report.surprises)
+    (job,) = dsmc.load(spec(text))
+    assert api.check(job, choose_options(engine)).result("linearizable").vacuity.whole
+    report = dsmc.check(job, choose_options(engine))
     unused = {dead.point.name: dead.doubt for dead in report.unused_handlers}
     assert unused == {"Client.Done": "", "Server.Put": ""}
     assert "D816" in [warning.code for warning in report.warnings]

@@ -55,7 +55,7 @@ def test_a_model_can_accept_it(spec):
 
 def test_the_accepting_line_is_an_error_once_the_message_is_sent_elsewhere(spec):
     text = write_shop("send Charge to Log") + "model m { expect Bank.Charge unused }"
-    with pytest.raises(dsmc.SpecError, match="Bank.Charge"):
+    with pytest.raises(dsmc.SpecError, match=r"Bank\.Charge"):
         list_advice(spec(text))
 
 

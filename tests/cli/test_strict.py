@@ -161,7 +161,10 @@ def test_an_expected_violation_at_rest_hides_no_excuse(run, refunds, code):
     role Flow {{
       on start {{
         s[self].begin; s[self].step(1)
-        either {{ skip }} or {{ s[self].step(2); s[self].end }} or {{ for n in 1..{refunds} {{ s[self].compensate(1) }}; s[self].end }}
+        either {{ skip }} or {{ s[self].step(2); s[self].end }} or {{
+          for n in 1..{refunds} {{ s[self].compensate(1) }}
+          s[self].end
+        }}
       }}
     }}
     guarantee all_or_compensated(s)

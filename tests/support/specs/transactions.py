@@ -32,9 +32,9 @@ SPLIT = COMMIT.replace("LOG_FIRST = true", "LOG_FIRST = false")
 
 UNDECIDED_VOTER = """spec undecided
 history k: commit<Shard>
-message Abort
-role Coordinator { on start { send Abort to Shard } }
-role Shard { on start { k.vote(true) }; on Abort { k.decide(false) } }
+message Commit
+role Coordinator { on start { send Commit to Shard } }
+role Shard { on start { k.vote(true) }; on Commit { k.decide(true) } }
 faults { lose at most 1 }
 guarantee atomicity(k)
 """
