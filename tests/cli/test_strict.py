@@ -457,6 +457,20 @@ def test_naming_only_some_model_files_is_a_partial_run(run, command):
     assert "spec.dsm::empty" in result.output
 
 
+@pytest.mark.parametrize("folder", ["", "shop/"])
+def test_a_spec_whose_models_are_in_the_usual_folder_is_not_judged_alone(run, folder):
+    Path(f"specs/{folder}").mkdir(parents=True)
+    Path(f"models/{folder}").mkdir(parents=True)
+    spec = f"specs/{folder}lamp.dsm"
+    write(ALL_KINDS_OF_CODE.replace("model off {}", ""), spec)
+    assert run(f"check {spec}").exit_code == 1
+
+    root = "../../" if folder else "../"
+    write(f'model on_at_start of "{root}{spec}" {{ const ON = true }}', f"models/{folder}lamp.dsm")
+    result = run(f"check {spec}")
+    assert (result.exit_code, "never ran: dim" in result.output) == (0, True)
+
+
 @pytest.mark.parametrize(
     "text",
     [

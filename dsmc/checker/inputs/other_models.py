@@ -1,13 +1,14 @@
 """Finds models that a run leaves out because their files were not named.
 
 With `dsmc test models/quick.dsm`, a handler may seem dead although `models/slow.dsm` runs it. A project
-has no list of its models, so this looks only in the folders of those that were run.
+has no list of its models, so this looks only in the folders of those that were run, and in those that the
+caller names.
 """
 
 from __future__ import annotations
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from dsmc.base.diagnostics import Mistakes
@@ -25,16 +26,29 @@ def list_own_files(job: Job) -> set[str]:
 
 
 @raised_limits()
-def find_other_model(file: str, jobs: Sequence[Job]) -> Job | None:
+def find_other_model(
+    file: str, jobs: Sequence[Job], more_folders: Iterable[Path] = ()
+) -> Job | None:
     """Return a model that is not among the `jobs`, but has the same spec as one of them and uses `file`."""
-    return next((other for other in list_other_models(jobs) if file in list_own_files(other)), None)
+    others = list_other_models(jobs, more_folders)
+    return next((other for other in others if file in list_own_files(other)), None)
 
 
-def list_other_models(jobs: Sequence[Job]) -> Iterator[Job]:
+def list_model_folders(jobs: Sequence[Job]) -> Iterator[Path]:
+    """Yield the folders in which the manual's layout has the models: `models/guide` for `specs/guide`."""
+    for job in jobs:
+        folder = job.path.absolute().parent
+        for specs in (folder, *folder.parents):
+            if specs.name == "specs":
+                yield specs.with_name("models") / folder.relative_to(specs)
+                break
+
+
+def list_other_models(jobs: Sequence[Job], more_folders: Iterable[Path] = ()) -> Iterator[Job]:
     """Yield the models that are not among the `jobs`, but have the same spec as one of them."""
     known = {(os.path.realpath(job.path), job.name) for job in jobs}
     specs = [_identify_spec(job) for job in jobs]
-    for other in _load_neighbours(jobs):
+    for other in _load_neighbours(jobs, more_folders):
         is_known = (os.path.realpath(other.path), other.name) in known
         if not is_known and _identify_spec(other) in specs:
             yield other
@@ -50,14 +64,14 @@ def _identify_spec(job: Job) -> set[str]:
     }
 
 
-def _load_neighbours(jobs: Sequence[Job]) -> Iterator[Job]:
-    """Yield the models in the folders of the jobs that may use one of their files.
+def _load_neighbours(jobs: Sequence[Job], more_folders: Iterable[Path]) -> Iterator[Job]:
+    """Yield the models that may use a file of the jobs, in their folders and in some others.
 
     Parsing a whole folder is slow, so a file is skipped unless its text names a file of the jobs.
     """
     paths = {job.path for job in jobs}
     names = {Path(file).name for job in jobs for file in list_own_files(job)}
-    for folder in sorted({path.parent for path in paths}):
+    for folder in sorted({path.parent for path in paths}.union(more_folders)):
         for path in sorted(folder.glob("*.dsm")):
             try:
                 text = decode_text(path.read_bytes(), errors="replace") if path.is_file() else ""
