@@ -25,7 +25,7 @@ from dsmc.base.escaping import show_controls
 _FILE_NAMES = {
     ".": r"\.?(grammar|library|package)(-[0-9a-f]{16})?\.(tables|tree|hash)(\.\w+)?",
     "answers": r"\.?[0-9a-f]{64}\.json(\.\w+)?",
-    "last": r"\.?[0-9a-f]{64}\.json(\.\w+)?",
+    "last": r"\.?[0-9a-f]{64}\.json(\.\w+)?",  # in the caches of releases up to 0.14
     "compilers": r"\.?[0-9a-f]{32}\.json(\.\w+)?",
     "objects": r"[0-9a-f]{32}\.(so|sum)|compiling-\w{8}",
 }

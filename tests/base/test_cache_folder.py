@@ -15,7 +15,7 @@ from dsmc.frontend.syntax import tables
 pytestmark = pytest.mark.skipif(os.name == "nt", reason="Windows has no modes")
 
 KEY, CODE_KEY, TREE = "a" * 64, "b" * 32, f"library-{'c' * 16}.tree"
-KINDS = {"answer", "counterexample", "object", "outcome", "tree"}
+KINDS = {"answer", "object", "outcome", "tree"}
 
 
 @pytest.fixture(autouse=True)
@@ -47,7 +47,6 @@ def load():
     stores = cache()
     entries = {
         "answer": stores and stores.answers.get(KEY),
-        "counterexample": stores and stores.last.get(KEY),
         "object": objects.find(CODE_KEY),
         "outcome": outcomes.find(CODE_KEY),
         "tree": list(tables.read_stored(TREE)),
@@ -90,7 +89,7 @@ def test_a_readable_cache_becomes_private_and_keeps_its_entries(root, capsys):
 
 
 @pytest.mark.parametrize("mode", [0o770, 0o707])
-@pytest.mark.parametrize("folder", [".", "answers", "last", "objects", "compilers"])
+@pytest.mark.parametrize("folder", [".", "answers", "objects", "compilers"])
 def test_a_writable_cache_is_emptied_and_then_works(root, capsys, folder, mode):
     fill()
     (root / folder).chmod(mode)
@@ -138,3 +137,12 @@ def test_a_check_works_beside_a_cache_that_it_cannot_trust(root, run_dsmc, spec)
     result = run_dsmc("check", spec("var on_fire: bool = true\ninvariant safe { not on_fire }"))
     assert (result.exit_code, result.stderr.count("warning: another user can write")) == (1, 1)
     assert [path.name for path in root.iterdir()] == ["notes"]
+
+
+def test_the_cache_of_an_earlier_release_becomes_private(root):
+    """It has a folder that this release does not write."""
+    fill()
+    (root / "last").mkdir()
+    set_modes(root, folders=0o755, files=0o644)
+    assert load() == KINDS
+    assert list_modes(root) == {0o700, 0o600}

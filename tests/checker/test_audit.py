@@ -250,7 +250,7 @@ def test_a_proof_is_no_verdict_until_its_audit_ends(spec, tmp_path, monkeypatch,
         invariant tame {{ n * n != 7 }}
         {liveness}""")
     )
-    cache, announced = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last")), []
+    cache, announced = Cache(Store(tmp_path / "answers")), []
     with monkeypatch.context() as patch:
         patch.setattr("dsmc.checker.run.runner.run_audit", give_up)
         report = check(job, REDUCED, cache=cache, announce=announced.append)

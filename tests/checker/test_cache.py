@@ -337,7 +337,7 @@ def test_many_at_once(folder: Path) -> None:
     assert sum(Store(folder).sizes()) <= 1 << 16
 
 
-# ---------------------------------------------------------------- the last counterexample
+# ---------------------------------------------------------------- the first violation
 
 COUNTER = """spec counter
 var n: 0..9 = 0
@@ -349,52 +349,35 @@ reachable two { n == 2 }
 """
 
 
-def counter(limit: int, add: str = "add") -> str:
-    return COUNTER.replace("LIMIT", str(limit)).replace("add", add)
+def counter(limit: int) -> str:
+    return COUNTER.replace("LIMIT", str(limit))
 
 
 def first(path: Path) -> Report:
     return asked(path, Options(first=True))
 
 
-def test_the_last_one_is_the_first(spec: Callable[[str], Path], searches: list[int]) -> None:
-    """It is taken again in what the spec is now; where it cannot be, a search begins."""
-    asked(spec(counter(6)))
-    report = first(spec(counter(5)))
-    assert len(searches) == 1
-    result = report.result("small")
-    assert (result.word, result.steps) == ("violated", 2)
-    assert result.note == "the previous counterexample, replayed"
-    assert result.trace is not None
-    assert report.result("even").note == "the check ended at a violation"
-    searched = first(spec(counter(5, "more")))
-    assert len(searches) == 2
-    assert (searched.result("small").steps, searched.result("small").note) == (2, "")
+@pytest.mark.parametrize("limit", [3, 6, 8])
+def test_an_earlier_check_does_not_change_what_the_first_violation_leaves_open(
+    spec: Callable[[str], Path], limit: int
+) -> None:
+    asked(spec(counter(8)))
+    path = spec(counter(limit))
+    (job,) = load(path)
+    assert first(path).results == check(job, Options(first=True)).results
 
 
-def test_one_that_is_none_any_more(spec: Callable[[str], Path]) -> None:
-    asked(spec(counter(6)))
-    report = first(spec(counter(3)))
-    assert words(report) == {"small": "holds", "even": "holds", "two": "reachable"}
+def test_a_result_without_a_violation_is_reused(spec: Callable[[str], Path]) -> None:
+    path = spec(counter(3))
+    asked(path)
+    assert first(path).cached
 
 
-def test_the_shortest_is_shown_unless_the_first_is_enough(spec: Callable[[str], Path]) -> None:
-    """What was found in the last run is not in the way, nor is it kept as an answer."""
-    text = "spec s\nvar n: 0..9 = 0\nvar m: 0..1 = 0\naction one when n < 9 { n += 1 }\n"
-    text += "action ready { m := 1 }\naction %s { n := 9 }\ninvariant i { n < 5 }\n"
-    asked(spec(text % "all when n > 5"))
-    path = spec(text % "all when m == 1")
-    assert first(path).result("i").steps == 5
-    assert asked(path).result("i").steps == 2
-    assert first(path).result("i").steps == 2
-
-
-def test_who_watches_is_told(spec: Callable[[str], Path]) -> None:
-    asked(spec(counter(6)))
-    (job,) = load(spec(counter(5)))
-    told: list[str] = []
-    check(job, watch=lambda now: told.append(now.note), cache=cache())
-    assert set(told) == {"small still violated in 2 steps: looking for fewer"}
+def test_the_run_of_a_first_violation_is_not_stored(spec: Callable[[str], Path]) -> None:
+    """It need not be a shortest one."""
+    path = spec("var n: 0..9 = 0\naction fail { n += 5 }\ninvariant small { n < 5 }")
+    first(path)
+    assert not asked(path).cached
 
 
 @pytest.mark.parametrize("engine", ["python", "c"])
@@ -406,26 +389,6 @@ def test_the_first_is_enough_without_a_cache(spec: Callable[[str], Path], engine
     }  # fmt: skip
     assert report.statistics.stopped == "the check ended at a violation"
     assert words(check(job, Options(engine=engine)))["even"] == "violated"
-
-
-@pytest.mark.parametrize(
-    ("text", "name", "steps"),
-    [
-        ("transition up { n >= old(n) }", "up", 2),
-        ("quiescent done { n < 9 }", "done", 9),
-        ("action bad when n == 3 { assert n < 3; n := 0 }", "assert_line_6", 4),
-        ("action bad when n == 3 { n -= 4 }", "no_range_error", 4),
-    ],
-)
-def test_whatever_decides(spec: Callable[[str], Path], text: str, name: str, steps: int) -> None:
-    """States, steps, rest, and steps without a result."""
-    base = "spec s\n%s\nvar n: 0..9 = 0\naction one when n < 9 { n += 1 }\n"
-    base += "action back when n == 1 { n := 0 }\n"
-    path = spec(base % "" + text)
-    assert asked(path).result(name).steps == steps
-    report = first(spec(base % "reachable nine { n == 9 }" + text))
-    assert report.result(name).steps == steps
-    assert report.result(name).note == "the previous counterexample, replayed"
 
 
 # ---------------------------------------------------------------- the command line
@@ -455,7 +418,7 @@ def test_the_cache_itself(
     run("check", spec(SPEC))
     stranger = folder / "answers" / "letter.txt"
     stranger.write_text("not ours")
-    assert run("cache") == f"{folder}: 2 files, 0.0 MiB\n"
+    assert run("cache") == f"{folder}: 1 file, 0.0 MiB\n"
     assert run("cache", "--clear") == f"{folder}: 0 files, 0.0 MiB\n"
     assert list((folder / "answers").iterdir()) == [stranger]
 

@@ -72,7 +72,7 @@ OTHER_OPTIONS = {
 def run(spec, tmp_path, monkeypatch):
     """Check a text, with the test's own cache unless `cached` is false."""
     monkeypatch.chdir(tmp_path)
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
 
     def run(text, cached=True, **options):
         (job,) = load(spec(text))
@@ -157,7 +157,7 @@ def test_a_note_that_names_a_line_is_not_reused_after_a_comment(run, monkeypatch
 @pytest.mark.parametrize("name", [*UNKEYED_OPTIONS, "limits"])
 def test_no_result_depends_on_an_omitted_option(run, name):
     text = SPEC
-    if name == "first":  # a check that it stops early is not stored
+    if name == "first":  # it stores no violation
         text = re.sub(r"(?m)^(## .*\n)(quiescent|eventually) .*", "", SPEC)
     run(text, **OTHER_OPTIONS[name])
     cached = run(text)

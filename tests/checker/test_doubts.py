@@ -142,7 +142,7 @@ def test_a_search_clears_writes_that_a_recovery_ignores(spec, target, crash, cod
 
 
 def test_the_cache_keeps_no_acceptance(spec, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     text = CODES["D881"].wrong + "\nfaults { crash A at most 1 when self.last == 0 }"
     (accepted,) = dsmc.load(spec(text.replace("for k", "allow D881 for k")))
     assert not dsmc.check(accepted, cache=cache).surprises

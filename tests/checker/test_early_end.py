@@ -105,7 +105,7 @@ invariant idle { last == 0 }
 
 
 def test_an_expected_violation_ends_nothing(run, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     assert run(GRID, cache).result("bounded").is_unchecked
     report = run(GRID + "model main { expect low violated }", cache)
     assert not report.surprises
@@ -158,7 +158,7 @@ def test_a_search_for_stuck_states_that_the_end_may_cut_short_is_not_cached(
     (job,) = dsmc.load(spec(SMALL))
     variant = derive(job)
     question = StuckQuestion(variant.program, variant.system, ("low",))
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     check = CheckContext(job, dsmc.Options(), Runner(dsmc.Limits()), cache)
     if has_ended:
         check.runner.countdown.end()

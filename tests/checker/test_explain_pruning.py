@@ -168,7 +168,7 @@ def test_a_small_spec_needs_no_solver(run):
 
 
 def test_dead_messages_are_brief_until_they_are_explained(run, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     for is_cached in (False, True):
         plain = run(VOTES, cache, reductions=AT_ONCE, explain_pruning=False)
         assert plain.cached == is_cached

@@ -230,7 +230,7 @@ def test_the_search_has_a_budget(run, monkeypatch):
 
 
 def test_a_cached_verdict_hides_no_kind(run, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     assert not run(DEEP, most=1, cache=cache).result("p").counterexamples
     report = run(DEEP, cache=cache)
     assert report.cached

@@ -278,7 +278,7 @@ def test_lossy_messages() -> None:
 
 
 def test_it_is_kept_with_the_answer(tmp_path: Path) -> None:
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     (job,) = load(FORGETFUL, Overrides((), RESTARTS))
     first, again = (check(job, cache=cache) for _ in range(2))
     assert again.cached

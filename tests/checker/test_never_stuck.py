@@ -212,7 +212,7 @@ def test_no_command_lets_it_hold(run_dsmc, spec, command, output):
 
 
 def test_a_proof_survives_a_comment_but_not_a_change(spec, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     text = """var n: 0..2 = 0
     role A { timeout retry when n < 2 { either { n := 1 - n } or { n := 2 } } }
     never stuck ends { n == 2 }"""

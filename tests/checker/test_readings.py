@@ -188,7 +188,7 @@ def test_the_reports_of_a_suite_have_the_violation(run_dsmc, spec, tmp_path):
 
 
 def test_a_cached_check_has_the_violation_without_a_search(run, tmp_path):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     first, second = (run(FEED, cache=cache) for _ in range(2))
     assert list_rows(first) == list_rows(second)
     assert not [entry for entry in second.attempts if entry.variant == "stricter readings"]

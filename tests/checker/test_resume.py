@@ -222,7 +222,7 @@ def test_threads_and_workers_may_be_left_open(spec, count):
 def test_a_cached_verdict_does_not_blame_the_saved_proof(spec, tmp_path):
     (job,) = load(spec(SYMMETRIC.replace("[4]", "[1]")))
     options = replace(OPTIONS, checkpoint="saved", resume=True)
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     check(job, options, cache=cache)
     again = check(job, options, cache=cache)
     assert again.cached

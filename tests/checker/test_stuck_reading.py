@@ -179,7 +179,7 @@ def test_a_proof_that_work_ends_comes_first_unless_the_graph_is_cheap(run, engin
 
 @pytest.mark.parametrize("fixed", ["false", "true"])
 def test_the_cache_gives_the_same_report(run, tmp_path, fixed):
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     first, second = (run(DESIGNS["stale_epoch"], f"FIXED={fixed}", cache=cache) for _ in range(2))
     assert list_excuses(first) == list_excuses(second)
     assert has_note(first) == has_note(second) == (fixed == "true")

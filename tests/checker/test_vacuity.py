@@ -199,7 +199,7 @@ def test_a_search_that_was_stopped_says_nothing_of_it(checked: Callable[..., Rep
 
 
 def test_an_answer_that_was_kept_says_it_too(spec: Callable[[str], Path], tmp_path: Path) -> None:
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     job = load(spec(COUNTER))[0]
     check(job, cache=cache)
     again = check(job, cache=cache)

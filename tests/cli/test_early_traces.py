@@ -133,7 +133,7 @@ def test_no_stop_during_the_explanation_loses_a_violation(
 
 
 def test_a_stop_does_not_lose_a_cached_violation(spec, tmp_path, monkeypatch):
-    job, cache = load(spec(PING))[0], Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    job, cache = load(spec(PING))[0], Cache(Store(tmp_path / "answers"))
     check(job, cache=cache)
     monkeypatch.setattr(trace_building, "record", Mock(side_effect=MemoryError))
     monkeypatch.setattr(searching, "_search", Mock(side_effect=AssertionError))

@@ -302,7 +302,7 @@ def test_a_long_run_is_not_recorded_in_the_long_overtime(
     monkeypatch.setattr(trace_building, "record", record_slowly)
     expire_in(trace_building, "record", overtime=recording.RECORDING_OVERTIME)
     (job,) = dsmc.load(write(CLIMB + "invariant lower { x < 2 }\ninvariant fits { x <= 600 }"))
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last")) if is_cached else None
+    cache = Cache(Store(tmp_path / "answers")) if is_cached else None
     report = api.check(job, dsmc.Options(minimise=False, engine="python"), cache=cache)
     low, lower, fits = report.results
     assert (low.word, low.steps, low.is_unexplained) == ("violated", 600, True)

@@ -108,7 +108,7 @@ def test_a_question_without_an_answer_is_rejected(ask, flags, message):
 
 def test_the_cache_tells_conditions_apart_and_keeps_no_shown_value(spec, tmp_path):
     (job,) = load(spec(COUNTER))
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
 
     def check_second(condition, *shown):
         questions = Questions(("true", condition), shown=shown)

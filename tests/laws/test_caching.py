@@ -1,6 +1,9 @@
 """A cache never changes a result. `make fuzz` tries other commands and specs."""
 
-from tests.support.laws.caching import compare_pairs
+import pytest
+
+from tests.support.laws import corpus
+from tests.support.laws.caching import EDITS, FIRST_VIOLATION, Step, compare_sequence
 from tests.support.laws.law import AGREES
 from tests.support.laws.subject import Spec, open_subject
 
@@ -35,6 +38,25 @@ model ci { expect all hold }
 
 def test_a_run_with_an_observer_is_replayed_in_another_process():
     """The channels are unbounded, so the cache has the run along which they grow."""
-    pairs = [("check", "check"), ("test --strict", "check")]
+    steps = [Step("test --strict"), Step("check"), Step("check")]
     with open_subject(Spec("put", PUT)) as subject:
-        assert list(compare_pairs(subject, pairs)) == [AGREES, AGREES]
+        assert list(compare_sequence(subject, steps)) == [AGREES, AGREES]
+
+
+KNOWN_BUG = ("expect deep violated",)
+STOPS_EARLY = (*KNOWN_BUG, FIRST_VIOLATION)
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        [Step("test", model=KNOWN_BUG), Step("test", model=STOPS_EARLY)],
+        [Step("check", model=KNOWN_BUG), Step("check --first", model=KNOWN_BUG)],
+        [Step("test", model=KNOWN_BUG), Step("test", EDITS[-1], STOPS_EARLY)],
+    ],
+    ids=["a line of the model", "a flag", "an edit of the spec"],
+)
+def test_a_full_check_does_not_answer_one_that_ends_at_the_first_violation(steps):
+    (spec,) = corpus.list_small_specs("disagreements/cache_first_violation")
+    with open_subject(spec) as subject:
+        assert list(compare_sequence(subject, steps)) == [AGREES]

@@ -17,6 +17,7 @@ DISAGREEMENTS = [
     ("side-check", "observer_side_check"),
     ("resume", "observer_side_check"),
     ("cache", "cache_label"),
+    ("cache", "cache_first_violation"),
     ("smaller", "smaller_holds"),
     ("budget", "pin_with_prime"),
     ("tolerate", "tolerate_misconfigure"),

@@ -393,7 +393,7 @@ def test_reductions_and_engines_do_not_matter(turning: Path) -> None:
 
 def test_an_answer_that_is_kept_is_the_same(turning: Path, tmp_path: Path) -> None:
     (job,) = load(turning)
-    cache = Cache(Store(tmp_path / "answers"), Store(tmp_path / "last"))
+    cache = Cache(Store(tmp_path / "answers"))
     first, second = (check(job, Options(), None, cache) for _ in range(2))
     assert second.cached
     assert not first.cached

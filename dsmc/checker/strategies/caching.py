@@ -8,8 +8,6 @@ from dsmc.checker.nested import CheckContext
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.memory import Memory
 from dsmc.checker.subject import Subject
-from dsmc.checker.verdicts import Evidence
-from dsmc.engine.outcome import Run
 from dsmc.engine.stop import Cause
 
 
@@ -51,10 +49,6 @@ class VariantCache:
         self._runner.cached_work += found.work
         self._runner.countdown.add_work(found.work)
 
-    def replay_previous(self) -> dict[int, Run]:
-        """Return the counterexamples of the last check that still replay, even if the spec was edited."""
-        return self._memory.still_violated() if self._memory else {}
-
     def store(self, found: Findings, runner: Runner, cut_short: str) -> None:
         """Put findings in the cache, with the work that they took.
 
@@ -66,8 +60,3 @@ class VariantCache:
             self._work = sum(entry.work for entry in runner.log[self._first_log_index :])
         if self._memory and not self.is_partial:
             self._memory.keep(replace(found, work=self._work))
-
-    def remember_traces(self, evidence: Evidence) -> None:
-        """Save the counterexamples for `replay_previous`."""
-        if self._memory:
-            self._memory.remember(evidence.list_traces())

@@ -7,7 +7,6 @@ At the end, `arrangement.py` and `gathering.py` order the independent steps for 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from contextlib import suppress
 from weakref import WeakKeyDictionary
 
@@ -22,7 +21,6 @@ from dsmc.traces.minimal.budget import FOLLOWED, SPENT, Budget, Spent
 from dsmc.traces.minimal.ddmin import remove_acts
 from dsmc.traces.minimal.faults import list_plain_crashes
 from dsmc.traces.minimal.gathering import gather_handlers
-from dsmc.traces.minimal.order import is_same_size
 from dsmc.traces.minimal.switches import list_regroupings
 from dsmc.traces.minimal.values import list_smaller_values
 from dsmc.traces.runs.steps import ReplayError
@@ -37,15 +35,6 @@ class Minimal(Frozen):
 
 #: A run that was minimised for its announcement is not minimised again for the report.
 _known: WeakKeyDictionary[PythonMachine, dict[tuple[int, Run, int], Minimal]] = WeakKeyDictionary()
-_shown: WeakKeyDictionary[PythonMachine, set[Run]] = WeakKeyDictionary()
-
-
-def keep_orders(machine: PythonMachine, runs: Iterable[Run]) -> None:
-    """Let runs that an earlier check has shown stay as they are, unless a step or a fault can be removed.
-
-    Regrouping and arranging steps partly undo each other, so each check would show another order.
-    """
-    _shown.setdefault(machine, set()).update(runs)
 
 
 def minimal(machine: PythonMachine, number: int, run: Run, effort: int = 1) -> Minimal:
@@ -75,8 +64,6 @@ def _minimise(machine: PythonMachine, number: int, run: Run, effort: int) -> Min
         is_spent = False  # the run is minimal in any order
         arrange_steps(attempts)
         gather_handlers(attempts)
-    if run in _shown.get(machine, ()) and is_same_size(attempts.best.rank, first.rank):
-        return Minimal(run, is_spent)
     return Minimal(run if attempts.best is first else attempts.best.run, is_spent)
 
 

@@ -34,11 +34,6 @@ def _measure(acts: Sequence[Act]) -> tuple[int, int, int, int]:
     return faults, sum(act.length for act in acts), interrupted, switches(acts)
 
 
-def is_same_size(one: Rank, other: Rank) -> bool:
-    """Do two runs have equally many faults, steps and interrupted steps?"""
-    return one[:3] == other[:3]
-
-
 def switches(acts: Sequence[Act]) -> int:
     """How often a step is by another node or thread than the one before it."""
     return sum(a.actor != b.actor for a, b in pairwise(acts))

@@ -42,7 +42,7 @@ def compare_as_large(check, options, reference):
         use_runtime(ScriptedRuntime(is_miniature=True)),
         tempfile.TemporaryDirectory() as folder,
     ):
-        cache = Cache(Store(Path(folder, "answers")), Store(Path(folder, "last")))
+        cache = Cache(Store(Path(folder, "answers")))
         first = compare(check(options, cache))
         compare(check(options, cache))
 

@@ -92,7 +92,7 @@ class Subject:
 
     @functools.cached_property
     def cache(self):
-        return Cache(Store(self.folder / "answers"), Store(self.folder / "last"))
+        return Cache(Store(self.folder / "answers"))
 
     @functools.cached_property
     def ordinary_report(self):
