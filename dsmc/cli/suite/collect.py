@@ -60,12 +60,18 @@ def collect(
 def fail_unmodelled(
     jobs: Sequence[Job], skipped: Sequence[Skipped]
 ) -> tuple[list[Job | Case], list[Skipped]]:
-    """Turn each skipped spec with properties into a failed case."""
+    """Turn each skipped spec that has errors or properties into a failed case."""
     failed = []
     still_skipped = []
     for entry in skipped:
-        if error := diagnose_unmodelled(entry.path):
-            failed.append(make_error_case(entry.path, Mistakes((error,))))
+        try:
+            with enforce_limits():
+                errors = diagnose_unmodelled(entry.path)
+        except (LimitReached, MemoryError) as error:
+            failed.append(make_stopped_case(entry.path, stop_of(error)))
+            continue
+        if errors:
+            failed.append(make_error_case(entry.path, Mistakes(errors)))
         else:
             still_skipped.append(entry)
     return [*jobs, *failed], still_skipped
