@@ -54,6 +54,17 @@ def test_the_printed_model_accepts_the_code_that_needs_a_larger_instance(run_dsm
     assert run_dsmc("test", spec(text + model), "--strict").exit_code == 0
 
 
+def test_the_printed_model_repeats_the_network_of_a_message(run_dsmc, spec):
+    text = (
+        DIGITS
+        + "message Beat fifo\nrole A { on start { send Beat to B } }\nrole B { on Beat { skip } }\n"
+    )
+    text += "model full { network unordered; expect Beat fifo }\n"
+    model = find_model(run_dsmc("check", spec(text), *LIMIT, "--no-reductions").stdout)
+    assert "network unordered\n  expect Beat fifo" in model
+    assert run_dsmc("test", spec(text + model), "--model", "full_ci").exit_code == 0
+
+
 def test_no_model_is_printed_whose_lines_are_false_of_the_smaller_instance(run_dsmc, spec):
     text = DIGITS + "action reset when DIGITS < 5 { digits[1] := 0 }\n"
     output = run_dsmc("check", spec(text + "model full { expect reset unused }"), *LIMIT).stdout

@@ -14,6 +14,7 @@ from dsmc.frontend.typecheck.expansion import list_idle_blocks
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.pinned_network import list_exceptions
 from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
 
 
@@ -31,7 +32,11 @@ def find_ineffective(
     yield from _check_given_types(files, instance)
     yield from _check_replaced(files[-1], instance)
     network = next((item for item in reversed(items) if isinstance(item, ast.Network)), None)
-    yield from _check_messages(nodes, instance.network or network)
+    yield from _check_messages(nodes)
+    # A model's line that limits the options of messages has an effect, even if none is on that network.
+    limits_options = instance.network and list_exceptions(items, instance.network)
+    if not limits_options:
+        yield from _check_network(nodes, instance.network or network)
     yield from _check_declarations(nodes)
     yield from _check_instances(files)
     yield from _check_role_blocks(files, instance)
@@ -82,8 +87,8 @@ def _check_replaced(spec: Parsed, instance: Instance) -> Iterator[Diagnostic]:
                 yield report_ineffective(f"this {what}", item.span, reason, help)
 
 
-def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Iterator[Diagnostic]:
-    """Warn of useless options of messages, and of a network that no message uses."""
+def _check_messages(nodes: Sequence[Node]) -> Iterator[Diagnostic]:
+    """Warn of useless options of messages."""
     messages = [node for node in nodes if isinstance(node, ast.Message)]
     quorums = [node for node in nodes if isinstance(node, ast.QuorumHandler | ast.Collect)]
     collected = {quorum.pattern.message for quorum in quorums}
@@ -99,6 +104,10 @@ def _check_messages(nodes: Sequence[Node], network: ast.Network | None) -> Itera
                 help = "each message runs one plain handler; a quorum is `on 2 of M { … }`"
                 yield report_ineffective("`counted`", option.span, reason, help)
 
+
+def _check_network(nodes: Sequence[Node], network: ast.Network | None) -> Iterator[Diagnostic]:
+    """Warn of a network that no message uses."""
+    messages = [node for node in nodes if isinstance(node, ast.Message)]
     if network and not any(depends_on_network(message, network) for message in messages):
         reason = "every message has a network of its own" if messages else "there is no message"
         yield report_ineffective("this network", network.span, reason)

@@ -8,11 +8,23 @@ from collections.abc import Callable
 from typing import TypeVar
 
 from dsmc.base import budget
-from dsmc.base.frozen import Frozen
+from dsmc.base.frozen import Frozen, Node
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 
 _T = TypeVar("_T")
+
+
+class ExpectNetwork(Node):
+    """`expect Charge synchronous`: the network that the spec gives a message."""
+
+    message: str
+    kind: str
+
+    @property
+    def text(self) -> str:
+        """The line, as a model has it."""
+        return f"expect {self.message} {self.kind}"
 
 
 class Instance(Frozen):
@@ -29,6 +41,9 @@ class Instance(Frozen):
     detector: ast.Detector | None = None
     #: The lines that set a constant and also give it a type.
     typed: tuple[ast.Const, ...] = ()
+    expected_networks: tuple[ExpectNetwork, ...] = ()
+    #: Whether a message needs one of those lines to have more order than `network`.
+    pins_network: bool = True
 
 
 def cache_per_instance(

@@ -9,7 +9,8 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.typecheck.instance import Instance
+from dsmc.frontend.typecheck.instance import ExpectNetwork, Instance
+from dsmc.ir.protocol import NetworkKind
 
 #: The words for how a property turns out, and whether it then is as it should be.
 OUTCOMES = {
@@ -19,6 +20,7 @@ OUTCOMES = {
 #: What can be counted.
 COUNTS = ("states", "transitions", "generated", "depth", "initial")
 CAP_CLASSES = ("CP", "AP", "both", "neither")
+_NETWORKS = {kind.value for kind in NetworkKind}
 
 
 class ExpectProperty(Node):
@@ -137,8 +139,20 @@ def models_of(parsed: Parsed, problems: Problems) -> tuple[Model, ...]:
         if item.name.text in names:
             problems.add("D202", item.name.span, f"the model `{item.name.text}` is declared twice")
         names.add(item.name.text)
-        found.append(_model(item, problems, parsed.doc(item)))
+        model = _model(item, problems, parsed.doc(item))
+        if _is_saved_scenario(item, parsed):
+            model = replace(model, instance=replace(model.instance, pins_network=False))
+        found.append(model)
     return tuple(found)
+
+
+def _is_saved_scenario(model: ast.Model, parsed: Parsed) -> bool:
+    """Return whether a model has the form in which dsmc saves a run: it is named after its scenario.
+
+    Its `network` line only records the default under which the run was found, and pins nothing.
+    """
+    scenarios = (item for item in parsed.file.items if isinstance(item, ast.Scenario))
+    return model.spec is None and any(scenario.name == model.name for scenario in scenarios)
 
 
 def _model(node: ast.Model, problems: Problems, doc: str) -> Model:
@@ -148,7 +162,10 @@ def _model(node: ast.Model, problems: Problems, doc: str) -> Model:
     for item in node.items:
         if isinstance(item, ast.Expect):
             made = _expectation(item.words, item, problems)
-            if isinstance(made, Acceptance):
+            if isinstance(made, ExpectNetwork):
+                lines = (*instance.expected_networks, made.at(_named(item)))
+                instance = replace(instance, expected_networks=lines)
+            elif isinstance(made, Acceptance):
                 acceptances.append(made.at(_named(item)))
             elif made is not None:
                 expectations.append(made.at(_named(item)))
@@ -219,7 +236,7 @@ def _named(item: ast.Expect) -> Span:
 
 def _expectation(
     words: tuple[str, ...], item: ast.Expect, problems: Problems
-) -> Expectation | Acceptance | None:
+) -> Expectation | Acceptance | ExpectNetwork | None:
     match words:
         case (name, "tolerates") if item.budgets:
             return ExpectTolerance(name, item.budgets)
@@ -237,6 +254,8 @@ def _expectation(
             return AcceptVacuity(name)
         case (name, "unused"):
             return AcceptUnused(name)
+        case (name, kind) if kind in _NETWORKS:
+            return ExpectNetwork(name, kind)
         case (what, number) if what in COUNTS and number.isdigit():
             return ExpectCount(what, int(number))
         case (name, outcome) if outcome in OUTCOMES:

@@ -38,6 +38,7 @@ from dsmc.frontend.typecheck.expansion.argument_errors import AttributedProblems
 from dsmc.frontend.typecheck.expansion.markers import DatabaseName
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.never_stuck import check_modifiers
+from dsmc.frontend.typecheck.pinned_network import check_pinned_network
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.resolver.errors import drop_errors_of_duplicates
@@ -156,6 +157,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     protocol.roles(scope, items)
     network, delay = protocol.network(scope, items, instance)
     messages = protocol.messages(scope, items, network, delay)
+    scope.problems.extend(check_pinned_network((item for item, _ in items), messages, instance))
     misconfigured.declare(scope, _faults(items, instance))
     scope.mutated = faults.list_mutated(_faults(items, instance))
     _everything_named(scope, items)

@@ -29,6 +29,8 @@ from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.typecheck.expansion import list_items
+from dsmc.frontend.typecheck.pinned_network import list_exceptions
 from dsmc.ir import system as y
 
 _SLOW_TIMEOUTS = ".SLOW_TIMEOUTS"
@@ -153,6 +155,9 @@ def _write_settings(job: Job) -> Iterator[str]:
     for line in (instance.network, instance.detector, *instance.explore):
         if line:
             yield quote(line)
+    if instance.network:
+        for exception in list_exceptions(list_items(job.files, instance), instance.network):
+            yield exception.text
 
 
 def _write_expectations(
