@@ -84,7 +84,6 @@ def test_the_commands_of_the_ci_page_work(run_dsmc, monkeypatch):
         assert run_dsmc(*command.split(), *one_model).exit_code == 0, command
     assert {path.name for path in Path("reports").iterdir()} == {
         "junit.xml",
-        "dsmc.sarif",
         "index.html",
     }
 
