@@ -42,7 +42,7 @@ def test_the_run_fails(run_dsmc, text):
 )
 def test_a_file_without_properties_of_its_own_passes(run_dsmc, content):
     Path("other.dsm").write_bytes(content)
-    assert run_dsmc("test", "--strict").exit_code == 0
+    assert run_dsmc("test").exit_code == 0
 
 
 @pytest.mark.parametrize(
@@ -81,19 +81,19 @@ def test_a_refined_spec_is_used(run_dsmc):
 def test_an_imported_spec_is_checked(run_dsmc):
     Path("part.dsm").write_text("var x: bool = true\ninvariant safe { x }")
     Path("lamp.dsm").write_text('import "part.dsm"\n' + LAMP)
-    assert run_dsmc("test", "--strict").exit_code == 0
+    assert run_dsmc("test").exit_code == 0
 
 
 def test_a_selection_of_models_does_not_concern_other_specs(run_dsmc):
     Path("orphan.dsm").write_text(PROPERTIES[0])
     Path("lamp.dsm").write_text(LAMP + "model other { expect all hold }")
-    assert run_dsmc("test", "--strict", "--model", "other").exit_code == 0
+    assert run_dsmc("test", "--model", "other").exit_code == 0
 
 
 def test_the_other_specs_are_still_judged(run_dsmc):
     Path("orphan.dsm").write_text(PROPERTIES[0])
     Path("lamp.dsm").write_text(LAMP + "role A { action idle when not lit { skip } }")
-    result = run_dsmc("test", "--strict")
+    result = run_dsmc("test")
     assert "it never runs" in result.output
     assert "not judged" not in result.output
 
@@ -101,7 +101,7 @@ def test_the_other_specs_are_still_judged(run_dsmc):
 def test_a_file_that_does_not_load_may_have_the_missing_model(run_dsmc):
     Path("orphan.dsm").write_text(PROPERTIES[0])
     Path("broken.dsm").write_text('import "orphan.dsm"\nmodel m { expect }')
-    result = run_dsmc("test", "--strict")
+    result = run_dsmc("test")
     assert result.exit_code == 2
     assert "D726" not in result.output
     assert "not judged" in result.output

@@ -38,7 +38,7 @@ model ci { expect all hold }
 
 def test_a_run_with_an_observer_is_replayed_in_another_process():
     """The channels are unbounded, so the cache has the run along which they grow."""
-    steps = [Step("test --strict"), Step("check"), Step("check")]
+    steps = [Step("test"), Step("check"), Step("check")]
     with open_subject(Spec("put", PUT)) as subject:
         assert list(compare_sequence(subject, steps)) == [AGREES, AGREES]
 

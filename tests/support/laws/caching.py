@@ -22,13 +22,13 @@ COMMANDS = (
     "test",
     "check --first",
     "check --keep-going",
-    "check --strict",
-    "test --strict",
-    "test --strict --max-states {half}",
-    "check --strict --max-states {enough}",  # for the verdicts, but perhaps not for the reviews
+    "check --no-strict",
+    "test --no-strict",
+    "test --max-states {half}",
+    "check --max-states {enough}",  # for the verdicts, but perhaps not for the reviews
 )
 #: It stops at another place in each run, so it only fills the cache.
-TIMED_OUT = "test --strict --max-time 0.3"
+TIMED_OUT = "test --max-time 0.3"
 #: What is put before the spec: nothing, a line that moves the others, and a change of the system.
 EDITS = ("", "# A new comment.\n", "var added_by_an_edit: bool = false\n")
 FIRST_VIOLATION = "explore until first violation"
