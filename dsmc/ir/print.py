@@ -15,6 +15,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t
+from dsmc.ir.access import reads_state
 from dsmc.ir.names import DUE, shown, written
 from dsmc.ir.text import braces, elements, expr, ident, type_name
 from dsmc.ir.types import Type
@@ -164,7 +165,7 @@ def _property(prop: y.Property, names: dict[str, str]) -> str:
         case y.Invariant(name, e):
             return f"invariant {name} {{ {expr(e)} }}"
         case y.Transition(name, e):
-            start = f"\nltl {name}_initially {{ {expr(prop.initial)} }}"
+            start = f"\nltl {name}_initially {{ {_formula(f.Now(prop.initial))} }}"
             return f"transition {name} {{ {expr(e)} }}" + start * (prop.initial != x.TRUE)
         case y.Quiescent(name, e):
             keyword = "never stuck" if prop.is_never_stuck else "quiescent"
@@ -185,13 +186,16 @@ def _property(prop: y.Property, names: dict[str, str]) -> str:
             assert_never(prop)
 
 
-def _formula(formula: f.Formula) -> str:
+def _formula(formula: f.Formula, *, is_at_start: bool = True) -> str:
     """A formula as text; every operator but the first in parentheses."""
+    is_temporal = isinstance(formula, f.Next | f.Always | f.Eventually | f.Until)
 
     def inner(part: f.Formula) -> str:
-        return f"({_formula(part)})"
+        return f"({_formula(part, is_at_start=is_at_start and not is_temporal)})"
 
     match formula:
+        case f.Now(e) if is_at_start and reads_state(e):
+            return f"false until ({expr(e)})"  # only a temporal operator may read the state
         case f.Now(e):
             return expr(e)
         case f.Not(of):

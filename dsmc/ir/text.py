@@ -169,9 +169,9 @@ def _text(e: x.Expr) -> tuple[str, int]:
         case x.IsCase():
             return _is_case(e)
         case x.Cond(condition, yes, no):
-            return f"if {expr(condition)} then {expr(yes)} else {expr(no)}", 0
+            return f"if {expr(condition)} then {expr(yes)} else {_close_chain(no)}", 0
         case x.Let(name, value, body) if _is_long(value):
-            return f"let {ident(name)} = {expr(value)}: {expr(body)}", 0
+            return f"let {ident(name)} = {expr(value)}: {_close_chain(body)}", 0
         case x.Let(name, value, body):
             return _text(x.substitute(body, {name: value}))
         case x.Fold():
@@ -240,7 +240,7 @@ def _applied(e: x.Apply) -> tuple[str, int]:
             symbol = OPS[op].spellings[0][1]
             gap = "" if op is Op.RANGE else " "
             chained = symbol in CHAINED
-            tight = (level, level + 1) if chained else (level + 1, level + (op is not Op.IMPLIES))
+            tight = (level, level + 1) if chained else (level + 1, level + 1)
             sides = _expr(left, tight[0]), _expr(right, tight[1])
             return f"{sides[0]}{gap}{symbol}{gap}{sides[1]}", level
     form, word = OPS[e.op].spellings[0]
@@ -302,7 +302,7 @@ def _is_case(e: x.IsCase) -> tuple[str, int]:
 def _fold(e: x.Fold) -> tuple[str, int]:
     match e.quantifier:
         case x.Quantifier.FORALL | x.Quantifier.EXISTS | x.Quantifier.THE | x.Quantifier.CHOOSE:
-            return f"{e.quantifier.value} {_binders(e)}: {expr(e.body)}", 0
+            return f"{e.quantifier.value} {_binders(e)}: {_write_body(e)}", 0
         case x.Quantifier.SET:
             return f"{{{expr(e.body)} {_each(e)}}}", _ATOM
         case x.Quantifier.MAP:
@@ -310,6 +310,36 @@ def _fold(e: x.Fold) -> tuple[str, int]:
             return f"[{name}: {expr(e.body)} {_each(e)}]", _ATOM
         case _:
             return f"{e.quantifier.value}({expr(e.body)} {_each(e)})", _ATOM
+
+
+def _close_chain(e: x.Expr) -> str:
+    """Return the last part of an `if`, a `let` or a quantifier, in parentheses if it has a connective."""
+    text, level = _text(e)
+    return f"({text})" if 0 < level <= _TIGHT[Op.AND] else text
+
+
+def _write_body(quantifier: x.Fold) -> str:
+    """Return the body of a quantifier, in parentheses if a reader could end it earlier."""
+    names = {binder.name for binder in quantifier.binders}
+    last = _unwrap(quantifier.body)
+    is_implication = isinstance(last, x.Apply) and last.op is Op.IMPLIES
+    while isinstance(last, x.Apply) and _TIGHT.get(last.op, _ATOM) <= _TIGHT[Op.AND]:
+        last = _unwrap(last.args[-1])
+
+    is_weak = is_implication and quantifier.quantifier is x.Quantifier.EXISTS
+    if is_weak or names.isdisjoint(x.free_names(last)):
+        return _close_chain(quantifier.body)
+    return expr(quantifier.body)
+
+
+def _unwrap(e: x.Expr) -> x.Expr:
+    """Return the expression that is printed in place of a conversion or of a short `let`."""
+    match e:
+        case x.Convert(of):
+            return _unwrap(of)
+        case x.Let(name, value, body) if not _is_long(value):
+            return _unwrap(x.substitute(body, {name: value}))
+    return e
 
 
 def _binders(e: x.Fold) -> str:
