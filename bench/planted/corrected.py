@@ -652,11 +652,11 @@ CORRECTED = {
     ),
     "0.14.0: a `forall` that the goal does not use stays in the trigger": Fault(
         "frontend/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",
-        Skip("frontend.typecheck.properties", "_refuse_ambiguous_forall", "None"),
+        Skip("frontend.syntax.grouping", "_Finder._check_leads_to", "()"),
     ),
     "0.14.0: `always` covers only the left side of `or`": Fault(
         "frontend/test_temporal_forms.py::test_a_formula_that_says_less_than_it_seems_to_is_refused",
-        Skip("frontend.typecheck.temporal", "_refuse_ambiguous_operand", "None"),
+        Skip("frontend.syntax.grouping", "_Finder._check_temporal_operand", "()"),
     ),
     "0.13.0: the veto of an unnamed node is ignored": Fault(
         f"{_RECORDED}a_veto_counts_although_its_node_is_not_named",

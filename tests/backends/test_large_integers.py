@@ -63,7 +63,8 @@ role Peer {
 }
 guarantee linearizable(h)
 invariant kept {
-  stage == 0 or plain == HIGH and pair == Pair(true, HIGH) and maybe == some(LOW)
+  stage == 0 or
+  plain == HIGH and pair == Pair(true, HIGH) and maybe == some(LOW)
   and short == [HIGH, LOW] and long.last == HIGH and LOW in some_of and some_of.len == 2
 }
 invariant unfinished { stage < 3 }

@@ -13,10 +13,11 @@ from tests.support.spec_files import list_diagnostics
 
 pytest_plugins = ["pytester"]
 
-FIRST_STATE = """const N = 1
+DOUBTED = """const N = 1
+const LOWEST = -2 ** 8
 history h: register<0..1> = 0
 role A[2] { var n: 0..1; on start { n := 1 }; process { begin h.read; end h.read -> 0 } }
-ltl zero { A.1.n == 0 }
+eventually one { A.1.n > LOWEST + 256 }
 invariant small { A.1.n <= N }
 model m { expect all hold }
 """
@@ -62,36 +63,36 @@ def test_the_table_has_only_codes_that_exist():
     ],
 )
 def test_no_command_passes(run_dsmc, spec, command):
-    result = run_dsmc(*command.split(), spec(FIRST_STATE))
+    result = run_dsmc(*command.split(), spec(DOUBTED))
     assert result.exit_code == 2, result.output
-    assert result.output.count("error[D880]") == 1
+    assert result.output.count("error[D833]") == 1
     assert "holds" not in result.output
 
 
 @pytest.mark.parametrize("command", ["fmt", "lower", "graph"])
 def test_a_command_without_verdicts_works(run_dsmc, spec, command):
-    assert run_dsmc(command, spec(FIRST_STATE)).exit_code == 0
+    assert run_dsmc(command, spec(DOUBTED)).exit_code == 0
 
 
 def test_no_log_or_code_conforms(run_dsmc, spec, tmp_path):
-    path, log = spec(FIRST_STATE), tmp_path / "log.jsonl"
+    path, log = spec(DOUBTED), tmp_path / "log.jsonl"
     log.write_text("")
-    assert "error[D880]" in run_dsmc("log", "check", path, log).output
-    assert "error[D880]" in run_dsmc("drive", path, "--", "true").output
-    with pytest.raises(dsmc.SpecError, match="D880"):
+    assert "error[D833]" in run_dsmc("log", "check", path, log).output
+    assert "error[D833]" in run_dsmc("drive", path, "--", "true").output
+    with pytest.raises(dsmc.SpecError, match="D833"):
         dsmc.check_logs(path, log)
-    with pytest.raises(dsmc.SpecError, match="D880"):
+    with pytest.raises(dsmc.SpecError, match="D833"):
         dsmc.check_code(path, {})
 
 
 def test_pytest_fails(pytester):
-    pytester.makefile(".dsm", first=FIRST_STATE)
+    pytester.makefile(".dsm", doubted=DOUBTED)
     result = pytester.runpytest()
     result.assert_outcomes(failed=1)
-    result.stdout.fnmatch_lines(["*error[[]D880[]]*"])
+    result.stdout.fnmatch_lines(["*error[[]D833[]]*"])
 
 
-@pytest.mark.parametrize("code", ["D806", "D811", "D865", "D880", "D881", "D885"])
+@pytest.mark.parametrize("code", ["D806", "D811", "D865", "D833", "D881", "D885"])
 def test_python_raises(spec, code):
     with pytest.raises(dsmc.SpecError) as caught:
         check(spec(CODES[code].wrong))
@@ -99,12 +100,12 @@ def test_python_raises(spec, code):
 
 
 def test_a_counterexample_is_kept_but_nothing_holds_beside_it(run_dsmc, spec):
-    result = run_dsmc("check", spec(FIRST_STATE), "-D", "N=0", "--json")
+    result = run_dsmc("check", spec(DOUBTED), "-D", "N=0", "--json")
     (report,) = json.loads(result.stdout)
     verdicts = {entry["name"]: entry["verdict"] for entry in report["properties"]}
     assert result.exit_code == 1
-    assert (verdicts["small"], verdicts["zero"]) == ("violated", "unknown")
-    assert "error[D880]" in result.stderr
+    assert (verdicts["small"], verdicts["one"]) == ("violated", "unknown")
+    assert "error[D833]" in result.stderr
 
 
 @pytest.mark.parametrize(("selected", "exit_code"), [("small", 0), ("atomicity", 2)])

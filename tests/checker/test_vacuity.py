@@ -94,9 +94,9 @@ role Peer[3] {
   on Set(v) from n { has += v }
 }
 invariant fine { forall p in Peer, v in p.has: exists q in Peer: q.done }
-invariant idle { forall p in Peer, v in p.has: (exists q in Peer: v in q.has and not q.done and p.done
-  and forall r in Peer: r.done) implies v in p.has }
-quiescent all_told { forall p in Peer: p.has == {} or exists q in Peer: q.done }
+invariant idle { forall p in Peer, v in p.has: (exists q in Peer: (v in q.has and not q.done and p.done
+  and forall r in Peer: r.done)) implies v in p.has }
+quiescent all_told { forall p in Peer: (p.has == {} or exists q in Peer: q.done) }
 """
 
 
@@ -104,7 +104,7 @@ quiescent all_told { forall p in Peer: p.has == {} or exists q in Peer: q.done }
 def test_with_symmetry_and_slices(spec: Callable[[str], Path], way: str) -> None:
     told = _vacuity(check(load(spec(PEERS))[0], WAYS[way]))
     assert not told["fine"]
-    assert told["idle"].startswith("but vacuously: `exists q in Peer: v in q.has")
+    assert told["idle"].startswith("but vacuously: `exists q in Peer: (v in q.has")
     assert not told["all_told"]
 
 
@@ -155,7 +155,7 @@ def test_cases_of_a_match(checked: Callable[..., Report]) -> None:
 QUANTIFIED = """spec quantified
 var x: 0..3 in 0..1
 fair action up when x < 2 { x += 1 }
-ltl grows { forall s in 0..2 where s == x: always x >= s }
+ltl grows { always forall s in 0..3 where s == x: always x >= s }
 arrives: forall s in 0..3: x == s leads to x >= s
 unused: forall s in 3..4: x == s leads to x < s
 """
@@ -164,7 +164,7 @@ unused: forall s in 3..4: x == s leads to x < s
 def test_a_premise_that_some_quantified_values_satisfy(checked: Callable[..., Report]) -> None:
     some = "in part vacuously: for some quantified values,"
     assert _vacuity(checked(QUANTIFIED)) == {
-        "grows": f"{some} `s == x` was never true at the start",
+        "grows": f"{some} `s == x` was never true",
         "arrives": f"{some} `x == s` was never true",
         "unused": "but vacuously: `x == s` was never true",
     }
@@ -223,7 +223,7 @@ role R {
 }
 ltl goes_down { (always eventually not R.1.up) implies eventually R.1.done }
 ltl ends { (eventually R.1.done) implies always R.1.done }
-ltl at_once { R.1.done implies eventually not R.1.up }
+ltl at_once { (false until R.1.done) implies eventually not R.1.up }
 ltl again { always ((eventually not R.1.up) implies eventually R.1.up) }
 """
 
@@ -241,7 +241,7 @@ def test_assumptions_on_runs(spec: Callable[[str], Path], engine: str) -> None:
     assert told("restart R at most 2") == {
         "goes_down": never("always eventually not R.1.up"),
         "ends": never("eventually R.1.done"),
-        "at_once": never("R.1.done") + " at the start",
+        "at_once": never("false until R.1.done"),
         "again": "holds",
     }
     assert told("restart R")["goes_down"] == "violated"

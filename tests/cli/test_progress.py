@@ -50,7 +50,7 @@ def test_violation_is_announced_during_the_search(engine, reduces, spec, monkeyp
     path = spec(
         "spec s\nrole R[3] { var n: 0..20; action a when n < 20 { n += 1 } }\n"
         "invariant low { forall r in R: r.n < 3 }\n"
-        "invariant ok { exists r in R: r.n != 7 or (forall q in R: q.n != 21) }"
+        "invariant ok { exists r in R: (r.n != 7 or (forall q in R: q.n != 21)) }"
     )
     options = {"engine": engine, "reductions": dsmc.Reductions(after=0 if reduces else 10**6)}
     events, report = list_events(path, monkeypatch, **options)

@@ -171,7 +171,7 @@ def test_an_automaton_of_a_nested_formula_has_an_end(spec: Callable[[str], Path]
         var y: 0..1 = 0
         fair action flip { y := 1 - y }
         ltl holds_ {
-          eventually ((always y == 0) until (eventually x == 2 iff (x == 1 until x != 0)))
+          eventually ((always y == 0) until ((eventually x == 2) iff (x == 1 until x != 0)))
         }
         """)
     )
@@ -181,7 +181,7 @@ def test_an_automaton_of_a_nested_formula_has_an_end(spec: Callable[[str], Path]
 COUNTERS = """spec counters
 var c: map<0..4, 0..9> = [i: 0 for i in 0..4]
 fair action step(i in 0..4) { c[i] := (c[i] + 1) mod 10 }
-ltl goes { always (c[0] == 1 implies next (c[0] == 1) or next (c[0] == 2)) }
+ltl goes { always (c[0] == 1 implies (next (c[0] == 1)) or next (c[0] == 2)) }
 always eventually first { c[0] == 5 }
 """
 

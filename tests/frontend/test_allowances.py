@@ -12,6 +12,8 @@ from dsmc.frontend.syntax.format import format_source
 from tests.support.spec_files import list_diagnostics
 
 HEURISTIC = [code for code, severity in SEVERITIES.items() if severity is Severity.HEURISTIC]
+#: A step of a component that gets D858, since it is shared but assigns a variable of its node.
+STEP = "shared timeout t { x := true }"
 
 
 def list_codes(path):
@@ -30,19 +32,21 @@ def test_the_quick_fix_accepts_the_example(spec, code):
 @pytest.mark.parametrize(
     ("text", "codes"),
     [
-        ("ltl p { x } allow D880", []),
-        ("ltl p { x }; allow  D880  # on purpose", []),
-        ("allow D880\n\n# on purpose\nltl p { x }", []),
-        ("## Documented.\nallow D880\nallow D871\nltl p { x }", ["D836"]),
-        ("ltl p { x }\nallow D880", ["D880", "D836"]),
-        ("ltl p { x } allow D880\nltl q { x }", ["D880"]),
-        ("ltl p { x }  # allow D880", ["D880"]),
-        ("ltl p { x } allow D999", ["D880", "D837"]),
-        ("var allow: bool\nconst D880 = true\ninvariant p { allow or D880 }", []),
+        (f"{STEP} allow D858", []),
+        (f"{STEP}; allow  D858  # on purpose", []),
+        (f"allow D858\n\n# on purpose\n{STEP}", []),
+        (f"## Documented.\nallow D858\nallow D871\n{STEP}", ["D836"]),
+        (f"{STEP}\nallow D858", ["D858", "D836"]),
+        (f"{STEP} allow D858\nshared timeout u {{ x := false }}", ["D858"]),
+        (f"{STEP}  # allow D858", ["D858"]),
+        (f"{STEP} allow D999", ["D858", "D837"]),
+        (f"{STEP} allow D858\nallow D880", ["D837"]),
+        ("var allow: bool\nconst D858 = true\ntimeout t { x := allow or D858 }", []),
     ],
 )
 def test_it_applies_to_one_line(spec, text, codes):
-    assert list_codes(spec(f"var x: bool = true\n{text}")) == codes
+    component = f"component C {{\nvar x: bool\n{text}\n}}\n"
+    assert list_codes(spec(component + "role R { use c: C }\nfaults { crash R }")) == codes
 
 
 def test_one_model_that_needs_it_is_enough(spec):

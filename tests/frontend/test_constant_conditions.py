@@ -32,7 +32,7 @@ MIXED = (
     "not (waits(MODE) implies writing)",
     "if writing then false else waits(MODE)",
     "both(not writing, MODE in {backoff})",
-    "exists n in 0..2: n == lease and waits(MODE)",
+    "exists n in 0..2: (n == lease and waits(MODE))",
 )
 WAITS = (
     "if {0} {{ sleep 1 }}",

@@ -76,22 +76,6 @@ def test_old_of_a_bound_name_gets_a_warning(spec, claim, warnings):
     assert list_warnings(job) == warnings
 
 
-@pytest.mark.parametrize(
-    ("claim", "warnings"),
-    [
-        ("let s = x: always x >= s", ["`let` has no effect"]),
-        ("let s = x: eventually x == s + 1", ["`let` has no effect"]),
-        ("let s = pairs: always s subset pairs", ["`let` has no effect"]),
-        ("let s = x: always (s == 1 implies eventually x == 0)", []),
-        ("let s = 1: always x + 1 >= s", []),
-        ("forall s in 0..3 where s == x: always x >= s", []),
-    ],
-)
-def test_a_let_that_is_meant_to_remember_a_value_is_refused(spec, claim, warnings):
-    (job,) = load(spec(f"{VARIABLES}ltl claim {{ {claim} }}"))
-    assert list_warnings(job) == warnings
-
-
 def test_a_role_gets_its_block_through_an_alias(spec):
     text = "component Outer<A> { type Me = A; use i: Inner<Me> }\nrole R { use o: Outer<R> }"
     (job,) = load(spec(INNER + text))

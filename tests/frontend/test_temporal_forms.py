@@ -24,7 +24,7 @@ role Client[2] {
             "p: forall d in Client: forall c in Client where d.asked: c == d leads to c.served",
             "violated",
         ),
-        ("ltl p { forall c in Client where c.asked: eventually c.served }", "holds"),
+        ("ltl p { always forall c in Client where c.asked: eventually c.served }", "violated"),
     ],
 )
 def test_a_filter_is_tested_with_the_trigger_of_leads_to(checked, formula, verdict):
@@ -53,6 +53,7 @@ role Server {
         "forall c in Client where c.waiting: true leads to Server.served",
         "forall s in Server: forall c in Client: c.waiting leads to s.served",
         "forall s in Server: s.up and forall c in Client: c.waiting leads to s.served",
+        "forall s in Server: forall c in Client: c.waiting leads to Server.served",
         "Server.up implies forall c in Client: c.waiting leads to Server.served",
         "let s = Server.1: forall c in Client: c.waiting leads to Server.served",
         "exists s in Server: forall c in Client: c.waiting leads to Server.served",
@@ -62,12 +63,7 @@ role Server {
 def test_a_forall_that_the_goal_does_not_use_is_refused(run_dsmc, spec, formula):
     result = run_dsmc("check", spec(f"{BATCHES}p: {formula}"))
     assert result.exit_code == 2
-    assert result.output.count("error[") == result.output.count("error[D608]") == 1
-
-
-def test_each_of_two_nested_foralls_is_refused(run_dsmc, spec):
-    formula = "forall s in Server: forall c in Client: c.waiting leads to Server.served"
-    assert run_dsmc("check", spec(f"{BATCHES}p: {formula}")).output.count("error[D608]") == 2
+    assert result.output.count("error[") == result.output.count("error[D111]") == 1
 
 
 def test_the_goal_cannot_use_a_name_from_inside_parentheses(run_dsmc, spec):
@@ -96,35 +92,53 @@ var a: bool = false
 var b: bool = false
 action set_a { a := true }
 action set_b { b := true }
+fun is_set(): bool = a
+const ON = true
 """
 
 
 @pytest.mark.parametrize(
     ("formula", "code"),
     [
-        ("always not a or not b", "D609"),
-        ("always not a implies eventually b", "D609"),
-        ("always eventually not a or not b", "D609"),
-        ("always (a implies next a and not b)", "D609"),
-        ("not a and always not a implies not b", "D609"),
-        ("always (let was = a: next (not was implies not a))", "D840"),
+        ("always not a or not b", "D111"),
+        ("always not a implies eventually b", "D111"),
+        ("always eventually not a or not b", "D111"),
+        ("always (a implies next a and not b)", "D111"),
+        ("not a and always not a implies not b", "D111"),
+        ("not a", "D618"),
+        ("a implies eventually b", "D618"),
+        ("(always not a) or not b", "D618"),
+        ("not (a and eventually b)", "D618"),
+        ("if a then eventually b else always not b", "D618"),
+        ("forall v in bool where v == a: always a == v", "D618"),
+        ("is_set() implies eventually b", "D618"),
+        ("enabled(set_a) implies eventually a", "D618"),
+        ("let both = a and b: always not both", "D619"),
+        ("let was = is_set(): always was == a", "D619"),
+        ("let was = a; a until not was", "D619"),
+        ("always (let was = a: next (not was implies not a))", "D619"),
     ],
 )
 def test_a_formula_that_says_less_than_it_seems_to_is_refused(run_dsmc, spec, formula, code):
     result = run_dsmc("check", spec(f"{FLAGS}ltl p {{ {formula} }}"))
     assert result.exit_code == 2
-    assert f"error[{code}]" in result.output
+    assert result.output.count("error[") == result.output.count(f"error[{code}]") == 1
 
 
 @pytest.mark.parametrize(
     ("formula", "verdict"),
     [
         ("always (not a or not b)", "violated"),
-        ("(always not a) or not b", "holds"),
+        ("(always not a) or (false until not b)", "holds"),
+        ("false until a", "violated"),
+        ("ON implies always not a", "violated"),
+        ("forall v in bool where v: always a != v", "violated"),
         ("(always not a) implies eventually b", "violated"),
         ("always not a and always not b", "violated"),
-        ("eventually always a implies always eventually a", "holds"),
-        ("let both = a and b: always not both", "violated"),
+        ("(eventually always a) implies always eventually a", "holds"),
+        ("always let both = a and b: not both", "violated"),
+        ("let off = not ON: always a == off", "violated"),
+        ("always forall was in bool where was == a: always (was implies a)", "holds"),
     ],
 )
 def test_a_formula_with_one_natural_grouping_is_checked(checked, formula, verdict):

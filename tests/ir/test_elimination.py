@@ -66,7 +66,7 @@ def is_restricted(fold):
         "exists v in Amount, u in v..HIGH: u + v == x and u - v > y",
         "exists v in Amount: v > x and (forall e in {v, y}: fee(2 * e) < 3)",
         "exists o in Order: o.price > x and o.price < y and o.rush == flag",
-        "forall c in Command: c != pay(x) or flag",
+        "forall c in Command: (c != pay(x) or flag)",
     ],
 )
 def test_a_linear_quantifier_is_restricted(text):

@@ -111,7 +111,7 @@ SPECS = {
         fun rests(r: 0..1): 0..4 = count(i for i in 0..3 if i in s and i mod 2 == r)
         invariant p { rests(0) + rests(1) < 3 }""",
     "trigger": "var x: 0..2 = 2\np: forall v in 0..2 where v != 1: x == v leads to x != v",
-    "undefined": "var o: option<0..2> = none\nltl p { not (o? == 1) }",
+    "undefined": "var o: option<0..2> = none\nltl p { always not (o? == 1) }",
     "busy": """message M\nrole A { on start { send M to B; send M to B } }
         role B { var got: bool; on M { await got } }\neventually p { B.got }""",
     "quorum": """message M(v: 0..2)\nrole B[2] { on start { send M(1) to A } }\neventually p { A.x == 1 }

@@ -68,7 +68,11 @@ PREPARATIONS = {
         "sed -i.old 's/late := true/late := self.index >= 0/' tables.dsm"
     ),
     # A report lists a doubt among its warnings only if the check also finds a violation.
-    ("release_494818c6", "warnings_and_codes"): "echo 'invariant fails { false }' >> marker.dsm",
+    # A formula about the first state is no doubt any more, but an error.
+    ("release_494818c6", "warnings_and_codes"): (
+        "echo 'invariant fails { false }' >> marker.dsm;"
+        """ python3() { command python3 "${@/'"D880", '/}"; }"""
+    ),
     ("release_33818787", "outage_together"): (
         "! dsmc check power.dsm -m one_role --faults 'outage Primary, Backup at most 1'"
     ),
@@ -145,6 +149,7 @@ UPGRADES = {
     "release_494818c6": [
         "sed -i.old 's/restart Disk at most 1 }/restart Disk at most 1 without torn writes }/' pages.dsm",
         "sed -i.old 's/s.self..step(1)/s.begin; &/' refunds.dsm",
+        "sed -i.old 's/at_first {/& false until/' marker.dsm",
     ],
     "release_2e621c92": [
         "sed -i.old '/^faults/s/at most 1/& without torn writes/g' commit.dsm",

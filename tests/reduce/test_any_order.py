@@ -49,7 +49,7 @@ faults {{ crash C }}
 """
 KEPT = {
     "antecedent": LOGS
-    + "invariant i { forall p in S: forall n in 0..p.log.len - 1: p.log[n] implies p.log.last }",
+    + "invariant i { forall p in S: forall n in 0..p.log.len - 1: (p.log[n] implies p.log.last) }",
     "goal": LOGS + "reachable r { exists p in S: p.log != [] and p.log.last }",
     "partial map": """symbols S[3]; var m: partial_map<S, bool>
         fun any(of: partial_map<S, bool>): bool = exists k in of: of[k]
@@ -66,7 +66,7 @@ KEPT = {
         role B { var got: set<S>; on M(k) { got += k } }
         invariant i { forall k in B.1.got: k in A.1.due }""",
     "crash": SENDS.format("on start") + "quiescent q { forall p, r in S: p.got == r.got }",
-    "process": SENDS.format("process") + "eventually e { forall p in S: p.got or not C.1.up }",
+    "process": SENDS.format("process") + "eventually e { forall p in S: (p.got or not C.1.up) }",
     "lasso": SENDS.format("process") + "eventually e { forall p, r in S: p.got and r.got }",
 }
 
@@ -85,7 +85,7 @@ init { m[S.1] := some(true) }
 ORDERED = {
     "lock order": """symbols S[2]; var held: set<S>
         role T[2] { process { for k in S { atomic { await k not in held; held += k } }; held := {} } }""",
-    "prefix": SENDS.format("on start") + "quiescent q { forall p in S: p.got implies S.1.got }",
+    "prefix": SENDS.format("on start") + "quiescent q { forall p in S: (p.got implies S.1.got) }",
     "liveness": SENDS.format("process") + "l: (exists p in S: p.got) leads to S.1.got",
     "choose": """symbols S[3]; var seen: set<S>
         action a { seen += choose k in S: true }

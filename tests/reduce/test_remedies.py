@@ -167,7 +167,7 @@ def test_the_edit_removes_the_refusal(list_refusals, edit):
         (RETRY + "faults { lose at most 1 }", Remedy.BOUND_FAULT),
         (AT_REST.replace("message M", "message M lossy"), Remedy.BOUND_FAULT),
         (PING + "faults { crash B.2 at most 1 }", Remedy.PLAIN_FAULT),
-        ("ltl e { n == 0 or always n > 0 or always n < 999 }", Remedy.SIMPLE_FORMULA),
+        ("ltl e { (always n == 0) or (always n > 0) or always n < 999 }", Remedy.SIMPLE_FORMULA),
     ],
     ids=range(5),
 )

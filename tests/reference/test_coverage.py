@@ -103,7 +103,8 @@ def test_every_keyword_is_told_apart(rule):
 
 
 #: Fields that only label output, that components or mutations set, or that state expectations.
-#: The interpreter checks no stricter readings, so it has none to excuse.
+#: The interpreter checks no stricter readings, so it has none to excuse. It works out by itself which
+#: quantifiers cover both sides of `leads to`.
 UNREAD = {
     "Count": {"is_lowered"},
     "Assumption": {"description"},
@@ -111,6 +112,7 @@ UNREAD = {
     "Procedure": {"is_hidden", "is_callback", "is_handler", "is_hook"},
     "Variable": {"is_hidden"},
     "Timer": {"is_hidden"},
+    "LeadsTo": {"shared_foralls"},
     "Expect": {"words", "budgets"},
     "Setting": {"words"},
     "Guarantee": {"excuses"},

@@ -205,7 +205,7 @@ def test_a_throw_still_counts_as_a_step(spec):
 
 
 def test_next_counts_a_merged_send(spec):
-    text = INSISTS.replace("eventually p {", "ltl p { next next next not A.quit or next next")
+    text = INSISTS.replace("eventually p {", "ltl p { (next next next not A.quit) or next next")
     assert check_reduced(spec(text)).result("p").word == "violated"
 
 

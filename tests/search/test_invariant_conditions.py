@@ -49,7 +49,7 @@ VIOLATED = {
     "early exit": """role P[2] { action volunteer { chosen := some(self) } }
         var chosen: option<P> = none
         var q: seq<bool, 1> = []
-        invariant p { chosen == none or (exists a in P: chosen == some(a) or q[0] or true) }""",
+        invariant p { chosen == none or (exists a in P: (chosen == some(a) or q[0] or true)) }""",
 }
 
 

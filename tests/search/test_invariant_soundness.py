@@ -82,7 +82,7 @@ role P[3] { var seen: set<P> = {}
         "P.3 not in P.1.seen",
         "forall p in P: p not in p.seen",
         "forall p in P: p.seen subset {p}",
-        "forall p in P: p.seen == {} or p.log[0] or true",
+        "forall p in P: (p.seen == {} or p.log[0] or true)",
     ],
 )
 def test_z3_rejects_a_false_invariant(condition):

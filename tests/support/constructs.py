@@ -265,10 +265,10 @@ MEMBERS = [
     ("", "e: R.1.x == 0 leads to R.1.x == 1"),
     (
         "",
-        "ltl e { always (R.1.x == 0 implies eventually R.1.x == 1) and (R.1.up until next R.1.up) }",
+        "ltl e { (always (R.1.x == 0 implies eventually R.1.x == 1)) and (R.1.up until next R.1.up) }",
     ),
-    ("", "ltl e { forall p in R where p.up: always eventually p.x == 0 }"),
-    ("", "ltl e { if R.1.up then eventually R.1.x == 0 else next R.1.x == 1 }"),
+    ("", "ltl e { always forall p in R where p.up: always eventually p.x == 0 }"),
+    ("", "ltl e { next if R.1.up then eventually R.1.x == 0 else next R.1.x == 1 }"),
     ("", "scenario s impossible { lose M(1) from R.1 to R.2; partition {R.1} | {R.2}; heal }"),
     (
         "action put { begin reg.write(1); end reg.write; end reg.read -> 1; refused reg.write }",

@@ -92,15 +92,18 @@ def bodies(draw: st.DrawFn) -> str:
 
 
 @st.composite
-def formulas(draw: st.DrawFn, depth: int = 3) -> str:
+def formulas(draw: st.DrawFn, depth: int = 3, *, is_at_start: bool = True) -> str:
     if depth == 0 or draw(st.integers(0, 4)) == 0:
-        return draw(guards())
-    one = f"({draw(formulas(depth - 1))})"
-    form = draw(st.integers(0, 5))
-    if form < 4:
-        return f"{['not', 'next', 'always', 'eventually'][form]} {one}"
-    other = f"({draw(formulas(depth - 1))})"
-    return f"{one} {draw(st.sampled_from(['until', 'and', 'or', 'implies', 'iff']))} {other}"
+        return f"false until ({draw(guards())})" if is_at_start else draw(guards())
+    unary = st.sampled_from(["not", "next", "always", "eventually"])
+    binary = st.sampled_from(["until", "and", "or", "implies", "iff"])
+    is_unary = draw(st.integers(0, 5)) < 4
+    word = draw(unary if is_unary else binary)
+    is_temporal = word in ("next", "always", "eventually", "until")
+    operands = formulas(depth - 1, is_at_start=is_at_start and not is_temporal)
+    if is_unary:
+        return f"{word} ({draw(operands)})"
+    return f"({draw(operands)}) {word} ({draw(operands)})"
 
 
 @st.composite

@@ -20,7 +20,7 @@ role Leader {
   on Vote(choice) from v { let both = choice and phase; phase := both; seen += v }
 }
 faults { crash Voter at most 1 }
-invariant safe { forall p in Voter: p.phase == done or count(Leader.1.seen) < N }
+invariant safe { forall p in Voter: (p.phase == done or count(Leader.1.seen) < N) }
 model small { const N = 1; expect safe holds }
 """
 

@@ -41,7 +41,7 @@ def test_the_verdicts_are_those_of_an_explicit_search(spec, second, options):
 def test_other_formulas_are_not_taken_for_invariants(spec):
     text = (
         RENEWAL % 100
-        + "ltl at_first { not Holder.odd }\nltl again { always eventually Holder.odd }"
+        + "ltl at_first { false until not Holder.odd }\nltl again { always eventually Holder.odd }"
     )
     found = words(check(*load(spec(text)), Options(engine="symbolic")))
     assert (found["covered"], found["at_first"], found["again"]) == ("holds", "unknown", "unknown")

@@ -170,7 +170,7 @@ var f: bool = false
 var d: bool = false
 fair action flip { f := not f }
 strong fair action go when f and not d { d := true }
-ltl done { always eventually f and always eventually not f implies eventually d }
+ltl done { (always eventually f and always eventually not f) implies eventually d }
 """
 FLIP = """spec flip
 var f: bool = false
@@ -214,7 +214,7 @@ ltl FORM
     ("form", "where"),
     [
         ("p { not eventually (o? == 1) }", "in the initial state"),
-        ("p { not (o? == 1) }", "in the initial state"),
+        ("p { false until not (o? == 1) }", "in the initial state"),
         ("p { next not (o? == 1) }", "after step 1"),
         ("p { always not (x == 1 and o? == 1) }", "after step 1"),
         ("p { not eventually (x == 1 and o? == 1) }", "after step 1"),

@@ -39,7 +39,6 @@ _CHECKS = {
     "D875": ("stores", "_check_direct_writes"),
     "D876": ("stores", "_check_watches"),
     "D877": ("stores", "_check_version_reads"),
-    "D880": ("liveness", "check_first_state"),
     "D883": ("broadcasts", "_check_group"),
     "D892": ("s3", "_Bucket.check_calls"),
     "D895": ("failed_transactions", "check_failed_transactions"),

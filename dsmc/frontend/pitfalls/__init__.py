@@ -95,7 +95,6 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from late_sends.check_sends(program)
         yield from row_locks.check_row_locks(program)
         yield from votes.check_votes(program)
-    yield from map(Suspect, liveness.check_first_state(program))
     yield from liveness.check_undefined(program)
     if program.histories:
         from dsmc.frontend.pitfalls import recovery, rows, saga_begins, sagas

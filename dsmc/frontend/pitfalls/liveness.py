@@ -1,8 +1,7 @@
 """Finds temporal properties that check something other than they seem to.
 
-Example: `ltl safe { x < 3 }` looks like an invariant, but a formula without a temporal operator concerns
-only the first state. And `eventually { 1 div x == 1 }` reports no range error for `x == 0`. We try the
-values of a condition's variables to see whether it can be undefined; a search then confirms that it is.
+Example: `eventually { 1 div x == 1 }` reports no range error for `x == 0`. We try the values of a
+condition's variables to see whether it can be undefined; a search then confirms that it is.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from dsmc.frontend.pitfalls.values import UNDEFINED, list_values
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import certain
 from dsmc.ir.system import NoDeadlock, Property, Quiescent, Temporal
-from dsmc.ir.temporal import Now, conditions
+from dsmc.ir.temporal import conditions
 
 
 def checks_liveness(program: Program) -> bool:
@@ -36,19 +35,6 @@ def checks_progress(program: Program) -> bool:
 def is_about_progress(prop: Property) -> bool:
     """Can a step that never happens violate this property?"""
     return isinstance(prop, Quiescent | NoDeadlock | Temporal)
-
-
-def check_first_state(program: Program) -> Iterator[Diagnostic]:
-    """Warn of each `ltl` formula without a temporal operator."""
-    for prop in program.properties:
-        if isinstance(prop, Temporal) and isinstance(prop.formula, Now):
-            yield Diagnostic(
-                "D880",
-                f"`{prop.name}` is checked only in the initial state",
-                prop.formula.span,
-                "has no temporal operator",
-                "to check every state, write `always (…)`, or declare an `invariant`",
-            )
 
 
 def check_undefined(program: Program) -> Iterator[Suspect]:

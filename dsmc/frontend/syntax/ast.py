@@ -1015,6 +1015,8 @@ class LeadsTo(Node):
     name: Ident
     trigger: Expr
     goal: Expr
+    #: How many of the `forall`s with which the trigger begins cover the goal too.
+    shared_foralls: int = 0
 
 
 class Witness(Node):

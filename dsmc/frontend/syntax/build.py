@@ -12,6 +12,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.literals import read_number
+from dsmc.frontend.syntax.operands import list_shared_foralls
 from dsmc.frontend.syntax.tree import NO_OFFSET, Part, Tree
 
 Maker = Callable[..., Any]
@@ -30,6 +31,8 @@ def _node(part: Part, source: Source) -> Any:
     if isinstance(part, Token):
         return _leaf(part, source)
     children = [_node(child, source) for child in part.children]
+    if part.rule == "leads_to":  # it depends on parentheses, which the children have lost
+        children.append(len(list_shared_foralls(part)))
     made = _MAKERS[part.rule](*children)
     if isinstance(made, Node) and part.start != NO_OFFSET and part.rule not in _TRANSPARENT:
         made.at(Span(source, part.start, part.end))

@@ -85,7 +85,7 @@ def _find_doubt(name: ast.Ident, of: Type) -> str:
 
 
 def list_read_names(code: Node) -> set[str]:
-    """Return the names that a pattern, or the trigger of a `leads to`, binds and later code uses."""
+    """Return the names that a pattern binds and later code uses."""
     return {name.text for name in inside(code) if isinstance(name, BoundName) and name.is_read}
 
 

@@ -9,7 +9,6 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.spans import is_open_forall
 from dsmc.frontend.typecheck import (
     binding,
     constants,
@@ -17,6 +16,7 @@ from dsmc.frontend.typecheck import (
     enabled,
     expressions,
     field_patterns,
+    first_state,
     patterns,
     roles,
     temporal,
@@ -83,22 +83,22 @@ def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | Non
         case ast.Law(name, binders, value):
             params, env = roles.parameters(scope, binders, Env({}, Mode.PURE))
             return y.Law(name.text, params, expressions.truth(scope, value, env, "a law"), doc)
-        case ast.LeadsTo(name, trigger, goal):
-            return y.Temporal(name.text, "leads to", _leads_to(scope, trigger, goal), doc)
+        case ast.LeadsTo(name):
+            return y.Temporal(name.text, "leads to", _leads_to(scope, node), doc)
         case ast.Scenario():
             return _scenario(scope, node, doc)
     return None
 
 
-def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
+def _leads_to(scope: Scope, node: ast.LeadsTo) -> Formula:
     """`forall x in S where w: p leads to q` means `w and p leads to q` for each x, if q mentions x."""
+    trigger, goal = node.trigger, node.goal
     span = trigger.span
     binders: list[ast.Binder] = []
-    while _reaches_goal(trigger):
+    for _ in range(node.shared_foralls):
         assert isinstance(trigger, ast.Quantified)
         binders += trigger.binders
         trigger = trigger.body
-    _refuse_ambiguous_forall(scope, trigger)
     if not binders:
         return f.leads_to(*(_now(scope, e, "each side of `leads to`") for e in (trigger, goal)))
 
@@ -115,30 +115,6 @@ def _leads_to(scope: Scope, trigger: ast.Expr, goal: ast.Expr) -> Formula:
     return temporal.unroll(scope, "forall", unfiltered, body, span).at(span)
 
 
-def _reaches_goal(trigger: ast.Expr) -> bool:
-    """Does the goal use a name of the `forall`s with which the trigger begins?"""
-    if not is_open_forall(trigger):
-        return False
-    names = (name for binder in trigger.binders for name in binder.names)
-    return any(map(patterns.list_read_names, names)) or _reaches_goal(trigger.body)
-
-
-def _refuse_ambiguous_forall(scope: Scope, trigger: ast.Expr) -> None:
-    """Report each `forall` of a trigger that could also be read as covering the goal.
-
-    `forall c in Client: c.waiting leads to served` may require service whenever one client waits, or
-    only once all do. The second reading would let the first hold although a single client waits forever.
-    """
-    for quantifier in filter(is_open_forall, traffic.inside(trigger)):
-        scope.problems.add(
-            "D608",
-            quantifier.span,
-            "this `forall` needs parentheses before `leads to`",
-            help="write `(exists …)` if one value suffices to require the right side,"
-            " or `(forall …)` if it takes all of them",
-        )
-
-
 def _now(scope: Scope, written: ast.Expr, what: str, env: Env = PROPERTY) -> Formula:
     return f.Now(expressions.truth(scope, written, env, what)).at(written.span)
 
@@ -146,7 +122,9 @@ def _now(scope: Scope, written: ast.Expr, what: str, env: Env = PROPERTY) -> For
 def _formula(scope: Scope, node: ast.Formula, env: Env, doc: str) -> y.Property:
     kind, name, value = node.kind, node.name, node.value
     if kind == "ltl":
-        return y.Temporal(name.text, kind, temporal.formula(scope, value, env), doc)
+        formula = temporal.formula(scope, value, env)
+        first_state.refuse_first_state(scope, formula, value)
+        return y.Temporal(name.text, kind, formula, doc)
     if kind in _TEMPORAL:
         now = _now(scope, value, f"the condition of `{kind}`", env)
         return y.Temporal(name.text, kind, _TEMPORAL[kind](now), doc)

@@ -8,13 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import reduce
-from typing import TypeGuard
 
-from dsmc.base.diagnostics import Diagnostic
-from dsmc.base.frozen import Frozen, Node, replace
+from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import binding, expressions, traffic
+from dsmc.frontend.typecheck import binding, expressions, first_state, traffic
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -52,7 +50,6 @@ def _formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
         case ast.Negated(value):
             return f.Not(formula(scope, value, env))
         case ast.Binary(left, op, right) if op in _WORDS:
-            _refuse_ambiguous_operand(scope, written)
             return _joined(op, formula(scope, left, env), formula(scope, right, env))
         case ast.Conditional(condition, yes, no):
             test = formula(scope, condition, env)
@@ -69,37 +66,6 @@ def _formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
 _OPERATORS: dict[str, Callable[[Formula], Formula]] = {
     "always": f.Always, "eventually": f.Eventually, "next": f.Next,
 }  # fmt: skip
-
-
-def _refuse_ambiguous_operand(scope: Scope, joined: ast.Binary) -> None:
-    """Report a temporal operator that seems to cover a whole formula, but takes only its left side.
-
-    `always not a or not b` means `(always not a) or not b`, which holds if `b` is false at the start.
-    Where the right side is temporal too, as in `always a and always b`, that grouping is the natural
-    one. The exception is `always p implies eventually q`.
-    """
-    left = joined.left
-    if left.span.start != joined.span.start:
-        return  # a parenthesis opens before the left side
-    for part in traffic.inside(left):
-        if not _has_bare_condition(part) or part.span.end != left.span.end:
-            continue
-        is_response = part is left and (part.op, joined.op) == ("always", "implies")
-        if is_response or not _is_temporal(joined.right):
-            scope.problems.add(
-                "D609",
-                part.span,
-                f"`{part.op}` needs parentheses before `{joined.op}`",
-                help=f"write `{part.op} (… {joined.op} …)` if it covers both sides,"
-                f" or `({part.op} …) {joined.op} …` if it covers only the left one",
-            )
-
-
-def _has_bare_condition(node: Node) -> TypeGuard[ast.Temporal]:
-    """Return whether a node applies a temporal operator to a condition without parentheses."""
-    if not isinstance(node, ast.Temporal) or _is_temporal(node.value):
-        return False
-    return node.value.span.end == node.span.end
 
 
 def _joined(op: str, left: Formula, right: Formula) -> Formula:
@@ -213,31 +179,14 @@ def _where(forall: bool, where: Formula, body: Formula) -> Formula:
 
 
 def _with_locals(scope: Scope, written: ast.ValueWithLocals, env: Env) -> Formula:
-    lets: list[tuple[ast.Ident, str, x.Expr]] = []
+    lets: list[tuple[str, x.Expr]] = []
     for local in written.locals:
         value = expressions.infer(scope, local.value, env)
+        first_state.refuse_snapshot(scope, local, value)
         name = scope.fresh(local.name.text)
         env = env.bind(local.name.text, x.Local(name, value.type))
-        lets.append((local.name, name, value))
+        lets.append((name, value))
     result = formula(scope, written.value, env)
-    for ident, name, value in reversed(lets):
-        _doubt_snapshot(scope, ident, x.Local(name, value.type), value, result)
+    for name, value in reversed(lets):
         result = f.map_conditions(_given(name, value), result)
     return result
-
-
-def _doubt_snapshot(
-    scope: Scope, ident: ast.Ident, local: x.Local, value: x.Expr, body: Formula
-) -> None:
-    """Report a `let` that seems meant to remember a value, as in `let s = x: always x >= s`.
-
-    It only abbreviates its expression, so such a formula compares `x` with itself and always holds.
-    The sign is a condition that uses both the name and its expression.
-    """
-    if isinstance(value, x.Lit):
-        return
-    if any({local, value} <= set(x.walk(condition)) for condition in f.conditions(body)):
-        reason = f"`{ident.text}` is read anew in each state, like the expression that it names"
-        help = f"to remember a value, write `forall {ident.text} in T where {ident.text} == …:`"
-        doubt = Diagnostic("D840", "`let` has no effect", ident.span, reason, help)
-        scope.ambiguities.append(doubt)

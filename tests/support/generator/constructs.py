@@ -63,6 +63,8 @@ def add_condition(draft, sites=None, template="$bool", **known):
         draft.insert(site.node.body.span.start, f"when {condition} ")
     elif draft.chance(0.5):
         draft.insert(guard.span.start, f"{condition} and ")
+    elif any(isinstance(node, ast.Quantified | ast.Conditional) for node in inside(guard)):
+        raise Unavailable  # a condition after it could be read as a part of it
     else:
         draft.insert(
             site.node.body.span.start, f"{draft.choose(('and', 'and', 'or'))} {condition} "

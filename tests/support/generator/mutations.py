@@ -31,7 +31,7 @@ def change_comparison(draft):
 
 def drop_conjunct(draft):
     node = draft.choose(node for node in draft.list_nodes(ast.Binary) if node.op == "and")
-    draft.replace(node, draft.choose((node.left, node.right)).span.text)
+    draft.replace(node, f"({draft.choose((node.left, node.right)).span.text})")
 
 
 def drop_maximum(draft):

@@ -114,7 +114,7 @@ def _quantify(draft, owner, test):
     form = draft.choose(
         ("exists p in {}: {}",) * 2 + ("forall p in {}: {}", "count(p for p in {} if {}) > 1")
     )
-    return f"({form.format(owner.name, test)})"
+    return f"({form.format(owner.name, f'({test})')})"
 
 
 class Sample:

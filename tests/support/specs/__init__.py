@@ -67,7 +67,7 @@ action add(i in {0, 63, 64, 127}) when i not in s { s += i }
 action add_up when s.len > 0 { sum := 0
   for i in s { sum := sum + i } }
 action drop(i in s) when i != 64 { s -= i }
-invariant last { forall i in s: i < 127 or sum < 254 }
+invariant last { forall i in s: (i < 127 or sum < 254) }
 """,
     "wide records in bags and sequences": """record R { a: set<0..69>, b: 0..3 }
 var q: seq<R> = []

@@ -120,7 +120,7 @@ role Worker[2] {
   }
 }
 invariant exclusive { count(w for w in Worker if w.at(critical)) <= 1 }
-invariant marked { forall w in Worker: w.at(critical) implies held }""",
+invariant marked { forall w in Worker: (w.at(critical) implies held) }""",
         "nonblocking",
     ),
     "leases": (

@@ -11,7 +11,6 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.spans import is_open_forall
 from dsmc.frontend.typecheck.resolver import errors
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
@@ -180,8 +179,8 @@ class CodeResolver(UseResolver):
                 self.visit(code, PatternResolver(self, names, node).resolve_arm(pattern))
             case ast.Handler() | ast.MessageArm() | ast.QuorumHandler() | ast.Collect():
                 self._visit_receiver(node, names)
-            case ast.LeadsTo(_, trigger, goal):
-                self._visit_leads_to(trigger, goal, names, node.span)
+            case ast.LeadsTo():
+                self._visit_leads_to(node, names)
             case _:
                 return False
         return True
@@ -219,18 +218,15 @@ class CodeResolver(UseResolver):
             is_ambiguous = True
         return is_ambiguous
 
-    def _visit_leads_to(
-        self, trigger: ast.Expr, goal: ast.Expr, names: Namespace, region: Span
-    ) -> None:
-        """The `forall`s with which the trigger begins reach over the goal, which may use their names."""
-        shared: list[ast.Ident] = []
-        while is_open_forall(trigger):
-            names = self._open_binders(trigger.binders, names, region)
-            shared += (name for binder in trigger.binders for name in binder.names)
+    def _visit_leads_to(self, node: ast.LeadsTo, names: Namespace) -> None:
+        """The `forall`s with which the trigger begins may reach over the goal."""
+        trigger = node.trigger
+        for _ in range(node.shared_foralls):
+            assert isinstance(trigger, ast.Quantified)
+            names = self._open_binders(trigger.binders, names, node.span)
             trigger = trigger.body
         self.visit(trigger, names)
-        self.begin_reading(shared)
-        self.visit(goal, names)
+        self.visit(node.goal, names)
 
     def begin_reading(self, bound: Iterable[ast.Ident]) -> None:
         """Let expansion tell the type checker whether the code that follows uses these names."""

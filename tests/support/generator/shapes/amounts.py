@@ -290,8 +290,8 @@ faults {{ {fault} }}
 """
     text = _write_head(rng, "transfers", 3) + _Writer(rng, ("held",), ("v",)).expand(body, 2)
     claims = (
-        "forall p in Peer: forall q in Peer: $bool or $bool",
-        "exists p in Peer: forall q in Peer: p.flag or $bool",
+        "forall p in Peer: forall q in Peer: ($bool or $bool)",
+        "exists p in Peer: forall q in Peer: (p.flag or $bool)",
     )
     outside = _Writer(
         rng,
