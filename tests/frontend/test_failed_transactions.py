@@ -61,3 +61,10 @@ def test_the_refused_statements(spec, name):
     (job,) = load(spec(SPEC.format(code=code)))
     doubts = [doubt for doubt in check_transactions(program_of(job)) if doubt.code == "D895"]
     assert sorted(doubt.span.text for doubt in doubts) == expected
+
+
+def test_no_allowance_accepts_a_refused_statement(run_dsmc, spec):
+    code = f"{CAUGHT} {{\n db.write(0, 1) allow D895\n}}; db.commit()"
+    result = run_dsmc("check", spec(SPEC.format(code=code)))
+    assert result.exit_code == 2
+    assert "`allow` cannot accept D895" in result.output

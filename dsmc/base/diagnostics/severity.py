@@ -22,7 +22,7 @@ class Severity(enum.Enum):
 
 
 _CODES = {
-    Severity.HEURISTIC: "D850 D853 D858 D871 D881 D884 D892 D895",
+    Severity.HEURISTIC: "D850 D853 D858 D871 D881 D884 D892",
     Severity.VIOLATION: "D813",
     Severity.UNKNOWN: "D816 D849 D855",
     Severity.WARNING: (
