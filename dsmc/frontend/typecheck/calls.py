@@ -20,6 +20,7 @@ from dsmc.frontend.typecheck import (
     operators,
     partial_maps,
     procedures,
+    repeats,
     types,
 )
 from dsmc.frontend.typecheck.candidates import list_callables
@@ -296,7 +297,7 @@ def match_arguments(
             scope.unknown(field, argument.span, f"{noun} of `{name}`", fields, few=True)
             return None
         if field in given:
-            scope.problems.add("D202", argument.span, f"`{field}` is given more than once")
+            repeats.report_repeat(scope, field, argument.span)
             return None
         given[field] = value
     return given
@@ -365,6 +366,7 @@ def record_update(scope: Scope, e: ast.RecordUpdate, env: Env) -> x.Expr:
     fields = of.type.fields
     values: list[x.Expr] = [x.Field(base, 0, i, kind) for i, (_, kind) in enumerate(fields)]
     known = [name for name, _ in fields]
+    repeats.check_names(scope, [(update.name.text, update.span) for update in e.updates])
     for update in e.updates:
         if update.name.text not in known:
             scope.unknown(

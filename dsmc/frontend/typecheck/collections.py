@@ -9,6 +9,7 @@ from dsmc.frontend.typecheck import (
     constants,
     expressions,
     partial_maps,
+    repeats,
     sparse_sets,
 )
 from dsmc.frontend.typecheck.conversion import POISON, convert
@@ -155,8 +156,11 @@ def _map_update(scope: Scope, of: ast.Expr, entries: tuple[ast.Entry, ...], env:
                 "D307", of.span, f"`with […]` requires a map, found `{t.show(result.type)}`"
             )
         return POISON
-    for entry in entries:
-        key = expressions.check(scope, entry.key, env, result.type.key, "the key")
+    keys = [
+        expressions.check(scope, entry.key, env, result.type.key, "the key") for entry in entries
+    ]
+    repeats.check_keys(scope, entries, keys)
+    for entry, key in zip(entries, keys, strict=True):
         value = expressions.infer(scope, entry.value, env, result.type.value)
         result = _widened(scope, result, value, of.span)
         assert isinstance(result.type, t.Map)

@@ -12,6 +12,7 @@ from dsmc.frontend.typecheck import (
     functions,
     messages,
     names,
+    repeats,
     types,
 )
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
@@ -41,6 +42,7 @@ def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.
     # An envelope has the sender, the receiver and the message.
     envelope = x.Local(scope.fresh("envelope"), t.Tuple((node, node, message)))
     conditions: list[x.Expr] = []
+    given_ends = []
     for argument in arguments:
         if not isinstance(argument, ast.NamedArgument) or argument.name.text not in _ENDS:
             scope.problems.add("D311", argument.span, "`network` takes only `from: …` and `to: …`")
@@ -48,6 +50,8 @@ def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.
         end = x.Field(envelope, 0, _ENDS.index(argument.name.text), node)
         nodes = convert(scope, messages.check_nodes(scope, argument.value, env), t.Set(node), span)
         conditions.append(x.Apply(Op.IN, (end, nodes), t.BOOL))
+        given_ends.append((argument.name.text, argument.span))
+    repeats.check_names(scope, given_ends)
 
     envelopes = x.Global(NETWORK, t.Bag(envelope.type))
     binder = x.Binder(envelope.name, envelope.type, envelopes, x.conjunction(conditions))

@@ -16,6 +16,7 @@ from dsmc.frontend.typecheck import (
     field_patterns,
     names,
     patterns,
+    repeats,
     roles,
     statements,
     types,
@@ -259,8 +260,7 @@ def order_arguments(
             value = argument
         if place < len(fields):
             if given[place] not in (None, ast.Name(ast.Ident("_"))):
-                text = f"`{fields[place]}` is given more than once"
-                scope.problems.add("D202", argument.span, text)
+                repeats.report_repeat(scope, fields[place], argument.span)
             given[place] = value
     if typed:
         plain = ", ".join(value.span.text if value else "_" for value in given)

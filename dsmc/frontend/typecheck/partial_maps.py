@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions
+from dsmc.frontend.typecheck import expressions, repeats
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.frontend.typecheck.sharing import share
@@ -50,8 +50,9 @@ def has_key(scope: Scope, key: x.Expr, keys: x.Expr) -> x.Expr | None:
 def put(scope: Scope, of: x.Expr, entries: tuple[ast.Entry, ...], env: Env) -> x.Expr:
     """Check `m with [k: v, …]`."""
     key_type, entry_type = t.parts(of.type)
-    for entry in entries:
-        key = expressions.check(scope, entry.key, env, key_type, "the key")
+    keys = [expressions.check(scope, entry.key, env, key_type, "the key") for entry in entries]
+    repeats.check_keys(scope, entries, keys)
+    for entry, key in zip(entries, keys, strict=True):
         value = expressions.check(scope, entry.value, env, t.parts(entry_type)[0], "the value")
         of = x.Apply(Op.PUT, (of, key, x.Make(entry_type, (value,), PRESENT)), of.type)
     return POISON if poisoned(of) else of

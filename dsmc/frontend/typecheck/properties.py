@@ -18,6 +18,7 @@ from dsmc.frontend.typecheck import (
     field_patterns,
     first_state,
     patterns,
+    repeats,
     roles,
     temporal,
     traffic,
@@ -332,6 +333,7 @@ def _labels(
     if len(arguments) > len(names):
         scope.problems.add("D311", span, f"expected at most {len(names)} arguments")
     found = []
+    mentioned = []
     for place, argument in enumerate(arguments[: len(names)]):
         named = isinstance(argument, ast.NamedArgument)
         name = argument.name.text if isinstance(argument, ast.NamedArgument) else names[place]
@@ -341,6 +343,7 @@ def _labels(
             scope.unknown(name, argument.span, "parameter", expanded)
         if isinstance(value, ast.Name) and value.ident.text == "_":
             continue
+        mentioned.append((ir_names.unexpanded(name), argument.span))
         of = params.get(name)
         if isinstance(of, t.Int) and not isinstance(value, ast.Alternatives):
             # A number out of range is valid, and matches no step.
@@ -349,6 +352,7 @@ def _labels(
             of = given if isinstance(given, t.Int) else of
         if of is not None:
             found.append((name, _check_argument(scope, value, of, f"`{name}`")))
+    repeats.check_names(scope, mentioned)
     return found
 
 
@@ -396,6 +400,7 @@ def _message_labels(
         message = f"`{kind.name}` has {len(fields)} field{'s' * (len(fields) != 1)}"
         scope.problems.add("D311", arguments[-1].span, message)
     found = []
+    mentioned = []
     for name, value in zip(fields, arguments, strict=False):
         if isinstance(value, ast.NamedArgument):
             name, value = value.name.text, value.value
@@ -403,6 +408,8 @@ def _message_labels(
             scope.unknown(name, value.span, f"field of `{kind.name}`", fields)
         elif not (isinstance(value, ast.Name) and value.ident.text == "_"):
             found.append((f".{name}", _check_argument(scope, value, fields[name], name)))
+            mentioned.append((name, value.span))
+    repeats.check_names(scope, mentioned)
     return found
 
 
