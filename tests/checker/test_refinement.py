@@ -33,7 +33,7 @@ COMMIT = """of "tcommit.dsm" { const N = 2; type RM = Participant
 VERDICTS = [
     ("two_phase", (), None, 'of "tcommit.dsm" {}', None),
     ("tcommit", (), None, 'of "two_phase.dsm" { hide tm_state, tm_prepared, sent }', None),
-    ("two_phase", ("N=7",), None, 'of "tcommit_asymmetric.dsm" {}', 22),
+    ("two_phase", ("N=7",), None, 'of "tcommit_asymmetric.dsm" { const N = N }', 22),
     ("paxos", (), None, PROMISED, None),
     ("paxos", (), None, VOTING + "; hide promised }", None),
     ("paxos", ("VERSION=own_value",), None, PROMISED, 6),
@@ -238,7 +238,7 @@ def test_a_constant_names_the_same_node_in_both_specs(write, constant, test):
     spec = f"const {constant}\nrole A[2] {{ var x: bool; action go when {test} {{ x := true }} }}\n"
     abstract = "enum Mode { fast, slow }\n" + spec.replace("WHO", "1")
     concrete = "enum Mode { slow, fast }\nrole Z {}\n" + spec.replace("WHO", "2")
-    expect(refine(write, concrete, abstract), None)
+    expect(refine(write, concrete, abstract, "const C = C"), None)
     value = constant.rpartition("=")[2].replace("WHO", "1")
     expect(refine(write, concrete, abstract, f"const C = {value}"), 1)
 

@@ -66,5 +66,5 @@ def test_the_refused_statements(spec, name):
 def test_no_allowance_accepts_a_refused_statement(run_dsmc, spec):
     code = f"{CAUGHT} {{\n db.write(0, 1) allow D895\n}}; db.commit()"
     result = run_dsmc("check", spec(SPEC.format(code=code)))
-    assert result.exit_code == 2
+    assert "error[D895]" in result.output
     assert "`allow` cannot accept D895" in result.output

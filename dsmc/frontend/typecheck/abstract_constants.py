@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+from dsmc.base.diagnostics import Problems
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import abstract_values, types
+from dsmc.frontend.typecheck import abstract_values, constants, conversion, expressions, types
 from dsmc.frontend.typecheck.conversion import POISON
-from dsmc.frontend.typecheck.scope import Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
@@ -35,6 +36,28 @@ def translate(abstract: Scope, name: str, value: x.Lit, declared: t.Type | None)
     except RangeError as error:
         abstract.problems.add("D615", value.span, f"{failure}: {error.reason}")
     return POISON
+
+
+def has_declared_value(abstract: Scope, name: str) -> bool:
+    """Return whether a constant that `refines` has set has the value of its own declaration anyway.
+
+    The declaration reads the other constants as they are set, so `MAJORITY = N div 2 + 1` follows `N`.
+    """
+    node = abstract.declared[name].node
+    assert isinstance(node, ast.Const)
+    assert node.value is not None
+    given = constants.constant(abstract, name)
+
+    # An error only shows that the values differ, since the declared one is not in use.
+    problems, abstract.problems = abstract.problems, Problems()
+    try:
+        with abstract.checking_global(name):
+            declared = expressions.infer(abstract, node.value, CONSTANT, given.type)
+            converted = conversion.convert(abstract, declared, given.type, node.value.span)
+            value = constants.value_of(abstract, converted)
+        return not abstract.problems and value == given
+    finally:
+        abstract.problems = problems
 
 
 def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:

@@ -8,13 +8,12 @@ from collections.abc import Iterator
 from contextlib import suppress
 
 from dsmc.base.budget import spend
+from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import constants, expressions, traffic
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
 from dsmc.frontend.typecheck.scope import (
     CONSTANT,
-    NO_FIELDS,
-    Corrected,
     Env,
     Fields,
     Mode,
@@ -70,6 +69,24 @@ def evaluate_all(scope: Scope, of: Fields) -> dict[str, t.Value | None]:
     return values
 
 
+def export_fields(scope: Scope, of: Type) -> Iterator[tuple[str, Fields]]:
+    """Yield the fields of each record and variant inside a type, for use in another spec.
+
+    That spec cannot read the names in a default, so it gets the value.
+    """
+    for part in t.inside(of):
+        for key, parts in list_keys(part):
+            declared = scope.find_fields(key, parts)
+            values = evaluate_all(scope, declared)
+            literals: dict[str, ast.Expr | x.Lit] = {
+                name: x.Lit(value, declared.types[name])
+                for name, value in values.items()
+                if value is not None
+            }
+            unavailable = frozenset(declared.defaults.keys() - literals.keys())
+            yield key, Fields(declared.types, literals, {}, unavailable)
+
+
 def list_keys(of: Type) -> Iterator[tuple[str, tuple[tuple[str, Type], ...]]]:
     """Yield the name in `Scope.fields` and the parts of each case of a record, a message or an enum."""
     if isinstance(of, t.Tuple | t.Record | t.Message):
@@ -78,37 +95,43 @@ def list_keys(of: Type) -> Iterator[tuple[str, tuple[tuple[str, Type], ...]]]:
             yield prefix + name, parts
 
 
-def first(scope: Scope, of: Type, env: Env) -> x.Expr | None:
+def first(scope: Scope, of: Type, env: Env, span: Span) -> x.Expr | None:
     """What a variable has that is given no value; None where no field in it has a declared one."""
     match of:
         case t.Map(key, inner):
-            value = first(scope, inner, env)
+            value = first(scope, inner, env, span)
             if value is None:
                 return None
             each = x.Binder(scope.fresh("key"), key, x.whole(key), x.TRUE)
             return x.Fold(x.Quantifier.MAP, (each,), value, of)
         case t.Tuple() | t.Record() | t.Message():
-            return _first_case(scope, of, env)
+            return _first_case(scope, of, env, span)
         case _:
             return None
 
 
-def _first_case(scope: Scope, of: t.Variant, env: Env) -> x.Expr | None:
+def _first_case(scope: Scope, of: t.Variant, env: Env, span: Span) -> x.Expr | None:
     spend()
     name, kinds = next(list_keys(of))
-    declared = scope.fields.get(name, NO_FIELDS)
-    if declared.defaults and not declared.has_parts(kinds):
-        # A `refines` block has put a concrete type of the same name here.
-        scope.corrected.add(Corrected.OTHER_SPEC)
-        declared = NO_FIELDS
-    found = [field(scope, declared, f, env) or first(scope, kind, env) for f, kind in kinds]
+    declared = scope.find_fields(name, kinds)
+    if declared.unavailable:
+        _report_unavailable(scope, of, min(declared.unavailable), span)
+        return None
+    found = [field(scope, declared, f, env) or first(scope, kind, env, span) for f, kind in kinds]
     if all(value is None for value in found):
         return None
     values = zip(found, kinds, strict=True)
     return x.Make(of, tuple(value or x.Lit(t.default(kind), kind) for value, (_, kind) in values))
 
 
-def constant(scope: Scope, of: Type) -> t.Value:
+def _report_unavailable(scope: Scope, of: Type, name: str, span: Span) -> None:
+    message = f"the default of `{name}` in the concrete type `{t.show(of)}` is not constant"
+    label = "in a refinement, this starts with that default"
+    help = "declare an initial value here, or give the field a constant default"
+    scope.problems.add("D422", span, message, label=label, help=help)
+
+
+def constant(scope: Scope, of: Type, span: Span) -> t.Value:
     """The same, where it has to be known before anything is explored."""
-    value = first(scope, of, CONSTANT)
+    value = first(scope, of, CONSTANT, span)
     return t.default(of) if value is None else constants.value_of(scope, value).value

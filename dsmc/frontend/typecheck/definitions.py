@@ -121,7 +121,9 @@ def _held(scope: Scope, node: ast.Object) -> _Held | None:
         return None
     of = types.resolve(scope, one.type)
     first = one.start
-    value = defaults.constant(scope, of) if first is None else _value(scope, first.value, of)
+    value = (
+        defaults.constant(scope, of, one.span) if first is None else _value(scope, first.value, of)
+    )
     return _Held(one.name, of, value)
 
 

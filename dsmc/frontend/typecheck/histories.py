@@ -170,7 +170,7 @@ def begun(scope: Scope, of: History) -> History:
     is_said = of.start is not None or of.name in scope.told_of_none
     if is_said or of.definition is not None or not isinstance(of.type, t.Option):
         return of
-    return replace(of, start=(1, defaults.constant(scope, of.type.of)))
+    return replace(of, start=(1, defaults.constant(scope, of.type.of, of.span)))
 
 
 def note_servers(program: Program) -> Program:

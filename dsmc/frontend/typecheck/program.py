@@ -340,7 +340,7 @@ def _started(
             case ast.StartsIn(domain):
                 start = y.Start(None, _choices(scope, domain, env, of), me)
             case None:
-                start = y.Start(defaults.first(scope, of, env), None, me)
+                start = y.Start(defaults.first(scope, of, env, node.name.span), None, me)
     return replace(variable, start=start, doc=parsed.doc(node))
 
 

@@ -12,8 +12,10 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck import (
+    abstract_constants,
     abstract_values,
     constants,
+    defaults,
     expressions,
     names,
     program,
@@ -35,6 +37,7 @@ from dsmc.ir.build import conj, defined
 from dsmc.ir.names import own
 from dsmc.ir.protocol import Abstraction, Program
 from dsmc.ir.retype import retype
+from dsmc.ir.show import show
 
 _ALWAYS_HIDDEN = (y.Storage.INTERNAL, y.Storage.CONTROL, y.Storage.LOCAL)
 #: The value of a thread count that is not set.
@@ -113,6 +116,8 @@ class _Refines:
         self._roles: dict[t.Role, t.Type] = {}
         #: The concrete types that replace abstract symbols and aliases, each with the place that says so.
         self._replacements: list[tuple[t.Type, Span]] = []
+        #: The abstract constants that have no line in the block, and take the value of a concrete namesake.
+        self._namesakes: list[str] = []
 
     @property
     def _has_failed(self) -> bool:
@@ -197,7 +202,29 @@ class _Refines:
             self._spec.instances[key] = self._abstract, checked
         self._abstract, checked = self._spec.instances[key]
         self._scope.corrected |= self._abstract.corrected
+        self._check_namesakes()
         return checked
+
+    def _check_namesakes(self) -> None:
+        """Report each concrete constant that would replace another value of the abstract spec in silence."""
+        for name in self._namesakes:
+            declared = self._abstract.declared[name].node
+            assert isinstance(declared, ast.Const)
+            if declared.value is None or abstract_constants.has_declared_value(
+                self._abstract, name
+            ):
+                continue
+            concrete = self._scope.constants[name]
+            message = (
+                f"`{name}` is {show(concrete.type, concrete.value)} here,"
+                f" but `{self._node.path.text}` gives it another value"
+            )
+            help = (
+                f"add `const {name} = {name}` to this block to use the concrete value,"
+                " or a `const` line with the abstract value to keep that"
+            )
+            notes = (Note(declared.value.span, "the abstract value"),)
+            self._scope.problems.add("D421", self._node.name.span, message, help=help, notes=notes)
 
     def _choose_constants(self) -> _Values:
         """Return the value of each abstract constant that has a line in the block, or a concrete namesake."""
@@ -215,6 +242,7 @@ class _Refines:
                 values[name] = self._evaluate(line.value)
             elif twin := scope.constants.get(name):
                 values[name] = _export(twin, self._node.name.span, self._abstract)
+                self._namesakes.append(name)
             elif isinstance(declared, ast.Const) and declared.value is None:
                 message = f"the constant `{name}` of `{self._node.path.text}` has no value"
                 help = f"add `const {name} = …`"
@@ -271,6 +299,7 @@ class _Refines:
             self._abstract.types[own(name)] = to
         else:
             self._abstract.types[name] = to
+            self._abstract.concrete_fields.update(defaults.export_fields(self._scope, to))
             self._replacements.append((to, (line or self._node.name).span))
 
     def _check_replacement(

@@ -6,14 +6,14 @@ another design than the one that its author has in mind.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Hashable, Sequence
 
 from dsmc.base.source import Span
+from dsmc.frontend.conditions import fold_constant
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.conversion import poisoned
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
-from dsmc.ir.simplify import simplify
 
 
 def report_repeat(scope: Scope, name: str, span: Span) -> None:
@@ -39,7 +39,13 @@ def check_keys(scope: Scope, entries: Sequence[ast.Entry], keys: Sequence[x.Expr
     for entry, key in zip(entries, keys, strict=True):
         if poisoned(key):
             continue
-        simplest = simplify(key)
-        if simplest in seen:
+        identity = _identify(scope, key)
+        if identity in seen:
             scope.problems.add("D202", entry.key.span, "duplicate key")
-        seen.add(simplest)
+        seen.add(identity)
+
+
+def _identify(scope: Scope, key: x.Expr) -> Hashable:
+    """Return the value of a constant key, and any other key as it is."""
+    constant = fold_constant(key, scope.functions, {})
+    return key if constant is None else constant.value

@@ -46,6 +46,7 @@ class Corrected(enum.Enum):
     SCENARIO_NAMESAKE = enum.auto()
     NESTED_PARAMETER = enum.auto()
     OTHER_SPEC = enum.auto()
+    MAPPED_DEFAULTS = enum.auto()
 
 
 class Env(Frozen):
@@ -112,6 +113,8 @@ class Fields(Frozen):
     types: dict[str, Type]
     defaults: dict[str, ast.Expr | x.Lit]
     given: dict[str, Type | int]
+    #: For a type of another spec, the fields whose defaults have a value only in that spec.
+    unavailable: frozenset[str] = frozenset()
 
     def has_parts(self, parts: Iterable[tuple[str, Type]]) -> bool:
         """Return whether these are its names and types. A type of another spec may have only its name."""
@@ -154,6 +157,8 @@ class Scope:
         self.variables: dict[str, Variable] = {}
         self.procs: dict[str, Proc] = {}
         self.fields: dict[str, Fields] = {}  # of each record that was made, and each message
+        #: In an abstract spec, the fields of the concrete types that `refines` has put into it.
+        self.concrete_fields: dict[str, Fields] = {}
         self.messages: tuple[t.MessageKind, ...] = ()
         #: Whether the model's partitions are asymmetric. It may have both kinds.
         self.cuts_one_way = {False}
@@ -286,13 +291,23 @@ class Scope:
     def find_fields(self, name: str, parts: tuple[tuple[str, Type], ...]) -> Fields:
         """Return the fields of the record or the variant that has a name and these `parts`.
 
-        In a refinement mapping, an abstract one may have the name of a concrete one.
+        In a refinement mapping, an abstract one may have the name of a concrete one. So may a concrete
+        one that has replaced a type of an abstract spec.
         """
         fields = self.fields.get(name)
+        concrete = self.concrete_fields.get(name)
+        is_own = fields is not None and fields.has_parts(parts)
+        if concrete is not None and concrete.has_parts(parts) and not is_own:
+            if concrete.defaults:
+                self.corrected.add(Corrected.MAPPED_DEFAULTS)
+            if fields is not None and fields.defaults:
+                self.corrected.add(Corrected.OTHER_SPEC)
+            return concrete
+
         abstract = self._visible.abstract_fields.get(name)
         if fields is None:
             return abstract or NO_FIELDS
-        if abstract is None or fields.has_parts(parts):
+        if abstract is None or is_own:
             return fields
         self.corrected.add(Corrected.ABSTRACT_FIELDS)
         return abstract

@@ -688,4 +688,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a component took a member of the instance `transaction` for a built-in statement",
         spellings.names_instance_transaction,
     ),
+    Correction(
+        "mapped-defaults",
+        "`refines` ignored the field defaults of a concrete type in the abstract spec",
+        spellings.maps_type_with_defaults,
+    ),
 )

@@ -169,6 +169,11 @@ def maps_to_namesake(job: Job, _: System) -> bool:
     return _has(job, Corrected.ABSTRACT_FIELDS)
 
 
+def maps_type_with_defaults(job: Job, _: System) -> bool:
+    """Return whether an abstract spec uses the field defaults of a concrete type that `refines` gives it."""
+    return _has(job, Corrected.MAPPED_DEFAULTS)
+
+
 def shares_name_with_other_spec(job: Job, _: System) -> bool:
     """Return whether the code of a refining or an abstract spec uses a name that the other one could take."""
     return _has(job, Corrected.OTHER_SPEC)
