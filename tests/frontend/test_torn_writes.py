@@ -14,6 +14,7 @@ from dsmc.traces.scenarios.export import export_scenario, reproduces
 from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
+from tests.support.name_errors import is_corrected
 
 TORN = "restart P at most 1"
 REDO_LOG = Path(__file__).parents[2] / "specs" / "guide" / "redo_log.dsm"
@@ -43,6 +44,13 @@ def write_store(declaration, code):
         ("seq<0..2, 3> = [0]", "x := []; x := [1, 2]", ["[0]", "[]", "[1]", "[1, 2]"]),
         ("option<seq<0..2, 2>>", "x := some([]); x := some([1, 2])",
             ["none", "some([])", "some([1])", "some([1, 2])"]),
+        ("set<0..2>", "x += 0; x += 1", ["{}", "{0}", "{1}", "{0, 1}"]),
+        ("set<0..2> = {0, 2}", "x := {1, 2}", ["{2}", "{0, 2}", "{1, 2}", "{0, 1, 2}"]),
+        ("set<0..2>", "x += 0; x -= 0; x += 1", ["{}", "{0}", "{1}", "{0, 1}"]),
+        ("set<0..99999>", "x += 7; x -= 7; x += 9", ["{}", "{7}", "{9}", "{7, 9}"]),
+        ("bag<0..1, 3>", "x := [0, 0]; x += 1", ["[]", "[0, 0]", "[1]", "[0, 0, 1]"]),
+        ("bag<0..1, 1> = [0]", "x -= 0; x += 1; x -= 1", ["[]", "[0]", "[1]"]),
+        ("(set<0..1>, bool)", "x := ({0, 1}, true)", ["({}, false)", "({0, 1}, true)"]),
     ],
 )  # fmt: skip
 def test_exactly_these_values_survive(checked, declaration, code, survivors):
@@ -62,6 +70,11 @@ def test_exactly_these_values_survive(checked, declaration, code, survivors):
         ("map<bool, map<bool, bool>>", ["x[true][false] := true", "x[false] := x[true]"]),
         ("partial_map<0..1, 0..2>", ["x[0] := 1", "x[1] := 2; x.remove(0)"]),
         ("map<bool, seq<0..1, 2>>", ["x[true] := [0, 1]", "x[false] := x[true]; x[true] := []"]),
+        ("set<0..2>", ["x += 0; x -= 1", "x := {1, 2}"]),
+        ("set<0..99999>", ["x += 0; x -= 1", "x := {1, 2}"]),
+        ("map<bool, set<0..1>>", ["x[true] += 0", "x := [k: {1} for k in bool]"]),
+        ("bag<0..1, 3>", ["x += 0", "x := [1]"]),
+        ("bag<0..1>", ["x += 0", "x := [1, 1]"]),
         ("(bool, seq<0..1, 2>)", ["x := (true, [])", "x := (false, [0, 1])"]),
     ],
 )
@@ -155,6 +168,7 @@ def test_saved_work_is_outdated_if_its_disk_did_not_tear(spec, code, faults, is_
             "remove `without torn writes`",
         ),
         (f"option<{ROWS}>", "x := some([0: 1, 1: 1])", TORN, "never tears"),
+        ("option<set<0..1>>", "x := some({0, 1})", TORN, "never tears"),
     ],
 )
 def test_the_report_states_its_assumption(checked, declaration, code, faults, assumed):
@@ -216,3 +230,25 @@ def test_driven_code_is_told_what_survived(spec, tmp_path):
     assert disks == {(0, 0), (1, 0), (0, 2), (1, 2)}
     with pytest.raises(CodeMismatch):
         check_code(path, roles={"P": lambda _: Store({0: 0, 1: 0})}, **options)
+
+
+@pytest.mark.parametrize(
+    ("declaration", "code", "faults", "is_wrong"),
+    [
+        ("set<0..1>", "x += 0", TORN, True),
+        ("map<bool, bag<0..1, 2>>", "x[true] += 0", TORN, True),
+        ("set<0..1>", "x += 0", f"{TORN} without torn writes", False),
+        (ROWS, "x[0] := 1", TORN, False),
+    ],
+)
+def test_work_on_sets_that_did_not_tear_is_discarded(spec, declaration, code, faults, is_wrong):
+    path = spec(write_store(declaration, code) + f"faults {{ {faults} }}")
+    assert is_corrected(path, "untorn-elements") == is_wrong
+
+
+@pytest.mark.parametrize("declaration", ["set<0..19>", "map<bool, set<0..19>>"])
+def test_a_large_set_is_hunted_one_element_at_a_time(checked, declaration):
+    place = "x[true]" if "map" in declaration else "x"
+    text = write_store(declaration, f"{place} := 0..19")
+    text += f"invariant ordered {{ 19 in P.{place} implies 0 in P.{place} }}"
+    assert words(checked(text, TORN))["ordered"] == "violated"

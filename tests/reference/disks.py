@@ -1,8 +1,11 @@
 """What a crash leaves of a buffered variable (faults.md and reference/semantics.md)."""
 
-from itertools import product
+from collections import Counter
+from contextlib import suppress
+from itertools import chain, product
 from typing import NamedTuple
 
+from dsmc.ir.ops import RangeError
 from tests.reference import datatypes
 from tests.reference.values import Bag, Map, Seq, Variant
 
@@ -101,6 +104,8 @@ def list_grown(saved):
 
 def mix_entries(values, of):
     """Return the maps that take each entry, or its absence, from any of some maps."""
+    if isinstance(of, datatypes.SetType | datatypes.BagType):
+        return mix_elements(values, of)
     if not isinstance(of, datatypes.MapType):
         return list(dict.fromkeys(values))
     maps = [dict(value) for value in values]
@@ -112,3 +117,17 @@ def mix_entries(values, of):
         mixed = [begun.put(key, entry) for begun in mixed for entry in mix_entries(present, inner)]
         mixed += without_key
     return mixed
+
+
+def mix_elements(values, of):
+    """Return the sets or bags that have each element as often as any of some values has it."""
+    counts = [Counter(value) for value in values]
+    mixed = [[]]
+    for element in dict.fromkeys(chain(*counts)):
+        choices = dict.fromkeys(count[element] for count in counts)
+        mixed = [begun + [element] * copies for begun in mixed for copies in choices]
+    survivors = []
+    for elements in mixed:
+        with suppress(RangeError):  # it exceeds the capacity
+            survivors.append(of.fit(elements))
+    return survivors

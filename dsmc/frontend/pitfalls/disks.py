@@ -11,6 +11,8 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.frontend.lower.faults.disk import appends
+from dsmc.frontend.lower.faults.torn import get_entry_type
+from dsmc.frontend.lower.faults.torn_elements import has_elements
 from dsmc.frontend.typecheck.ineffective import report_ineffective
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -24,22 +26,22 @@ def describe_disk_assumptions(program: Program) -> Iterator[str]:
     """Yield a sentence for each way in which the model's crashes are kinder than a real disk."""
     crashes = [f for f in program.faults if TORN in FAULTS[f.name].words and f.limit != 0]
     untorn = []
-    with_whole_maps = []
+    with_whole_parts = []
     for variable in list_overwritten(program):
         faults = [fault for fault in crashes if fault.role == variable.owner]
         if any(not fault.tears for fault in faults):
             untorn.append(f"`{variable.name}`")
-        elif faults and _has_map_in_page(variable.type):
-            with_whole_maps.append(f"`{variable.name}`")
+        elif faults and _has_collection_in_page(variable.type):
+            with_whole_parts.append(f"`{variable.name}`")
 
     if untorn:
         yield (
             f"only an atomic `sync` overwrites buffered {', '.join(untorn)} on disk;"
             f" to drop this assumption, remove `{UNTORN}` from the fault"
         )
-    if with_whole_maps:
+    if with_whole_parts:
         yield (
-            f"a map inside another value of {', '.join(with_whole_maps)} never tears;"
+            f"a map, set or bag inside another value of {', '.join(with_whole_parts)} never tears;"
             " to drop this assumption, make it a variable of its own"
         )
 
@@ -59,12 +61,15 @@ def list_overwritten(program: Program) -> list[Variable]:
     return [variable for variable in buffered if variable.name in overwritten]
 
 
-def _has_map_in_page(of: t.Type) -> bool:
-    """Return whether a map lies in a record, tuple or option, which the disk writes at once."""
-    if isinstance(of, t.Map):
-        return _has_map_in_page(of.value)
-    fields = t.parts(of) if isinstance(of, t.VARIANTS) else ()
-    return any(isinstance(field, t.Map) or _has_map_in_page(field) for field in fields)
+def _has_collection_in_page(of: t.Type) -> bool:
+    """Return whether a map, set or bag lies in a record, tuple or option, which the disk writes at once."""
+    entry = get_entry_type(of)
+    if not isinstance(entry, t.VARIANTS) or has_elements(entry):
+        return False
+    for field in t.parts(entry):
+        if isinstance(field, t.Map) or has_elements(field) or _has_collection_in_page(field):
+            return True
+    return False
 
 
 def check_torn_writes(program: Program) -> Iterator[Diagnostic]:

@@ -693,4 +693,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`refines` ignored the field defaults of a concrete type in the abstract spec",
         spellings.maps_type_with_defaults,
     ),
+    Correction(
+        "untorn-elements",
+        "a crash could not keep some unsynced elements of a set or bag, and lose others",
+        affected_faults.tears_elements,
+    ),
 )

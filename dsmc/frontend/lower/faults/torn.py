@@ -1,7 +1,7 @@
 """The default disk, which may write back any page before its `sync`.
 
-A *page* is what the disk writes at once: an entry of a buffered map, or else a whole buffered
-variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave either row, both or neither.
+A *page* is what the disk writes at once: an entry of a buffered map, the copies of one element in a set
+or bag, or else a whole buffered variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave either row, both or neither.
 
 The state has one disk copy of each page, not all values since the last `sync`. Whether a value has
 reached the disk is chosen at the last possible moment: when it is overwritten, or in the crash. So a
@@ -15,6 +15,7 @@ from collections.abc import Callable
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.faults.disk import Disk, extends
+from dsmc.frontend.lower.faults.torn_elements import ElementPages, has_elements
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -103,6 +104,12 @@ class TornDisk(Disk):
 
         `after` is the value that has replaced `written`, if any.
         """
+        if has_elements(page.type):
+            elements = ElementPages(page, written, self._fresh)
+            if after is None and self._keeps_one_page:
+                return elements.write_back_one()
+            return elements.write_back_any(after)
+
         appends = self._keep_appended(page, written, after)
         whole = (s.Assign(page, written),)
         if isinstance(page.type, t.Seq):
@@ -118,8 +125,16 @@ def count_most_pages(program: Program) -> int:
     for variable in program.variables:
         if variable.storage is Storage.BUFFERED and variable.owner in tearing:
             _node, *keys = t.list_key_types(variable.type)
+            entry = get_entry_type(variable.type)
+            if isinstance(entry, t.Set):
+                keys.append(entry.of)
             counts.append(math.prod(t.size(key) or 1 for key in keys))
     return max(counts)
+
+
+def get_entry_type(of: t.Type) -> t.Type:
+    """Return the type that lies below all the keys of a map of maps, or any other type as it is."""
+    return get_entry_type(of.value) if isinstance(of, t.Map) else of
 
 
 def _list_keys(place: s.Place) -> list[x.Expr]:

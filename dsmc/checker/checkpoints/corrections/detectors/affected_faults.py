@@ -12,6 +12,8 @@ from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_majority
 from dsmc.frontend.lower.backlogs import may_miss_receipts
+from dsmc.frontend.lower.faults.torn import get_entry_type
+from dsmc.frontend.lower.faults.torn_elements import has_elements
 from dsmc.frontend.lower.network.synchronous import list_synchronous_sends
 from dsmc.frontend.lower.procs import procs
 from dsmc.frontend.pitfalls.disks import list_overwritten
@@ -175,3 +177,11 @@ def tears_by_default(job: Job, _: System) -> bool:
     program = unchosen(job)
     tearing = {fault.role for fault in program.faults if fault.tears and TORN not in fault.flags}
     return any(variable.owner in tearing for variable in list_overwritten(program))
+
+
+def tears_elements(job: Job, _: System) -> bool:
+    """Return whether a crash may tear a set or bag, which earlier versions wrote back at once."""
+    program = unchosen(job)
+    tearing = {fault.role for fault in program.faults if fault.tears}
+    torn = (variable for variable in list_overwritten(program) if variable.owner in tearing)
+    return any(has_elements(get_entry_type(variable.type)) for variable in torn)
