@@ -370,3 +370,53 @@ def test_a_safe_form_is_checked_once_for_all_its_suspects(codes, monkeypatch):
     twice = "process { receive 2 of M { n += 1 }; receive 2 of M { n += 1 } }"
     assert "D811" in codes(CODES["D811"].wrong.replace("on 2 of M { n += 1 }", twice))
     assert len(checked) == 1
+
+
+TALKERS = """message Ping%s
+role A { var is_done: bool = false; on start { send Ping to %s } ; on Ping { skip } }
+role B { on Ping { skip } }
+role C {}
+invariant fine { not A.is_done }
+"""
+
+
+@pytest.mark.parametrize("kind", ["", " fifo", " synchronous"])
+@pytest.mark.parametrize(
+    ("receiver", "faults", "idle"),
+    [
+        ("B", "partition at most 1", 0),
+        ("B", "flap at most 1", 0),
+        ("self", "partition at most 1", 1),
+        ("B", "partition {A} | {B}", 0),
+        ("B", "partition {A, B} | {C}", 1),
+        ("B", "partition {B} | {A} asymmetric", 1),
+        ("B", "partition {A} | {B}; partition {A} | {C}", 1),
+        ("B", "partition {A} | {B}; partition when A.is_done", 1),
+    ],
+)
+def test_a_partition_must_be_in_the_way_of_a_message(spec, kind, receiver, faults, idle):
+    (job,) = load(spec(f"{TALKERS % (kind, receiver)}faults {{ {faults} }}"))
+    found = check(job, Options(handler_coverage=False)).warnings
+    assert [warning.code for warning in found].count("D816") == idle
+
+
+@pytest.mark.parametrize(("condition", "idle"), [("B.has_heard", 1), ("not B.has_heard", 0)])
+def test_a_partition_after_the_last_message_cuts_nothing(spec, condition, idle):
+    text = f"""message Ping
+    role A {{ on start {{ send Ping to B }} }}
+    role B {{ var has_heard: bool = false; on Ping {{ has_heard := true }} }}
+    invariant fine {{ B.up }}
+    faults {{ partition when {condition} }}"""
+    (job,) = load(spec(text))
+    assert [warning.code for warning in check(job).warnings].count("D816") == idle
+
+
+def test_a_partition_can_cut_off_a_byzantine_node(spec):
+    text = """message Ping
+    role A { action never when false { send Ping to B } }
+    role B { var has_heard: bool = false; on Ping { has_heard := true } }
+    invariant fine { B.up }
+    faults { byzantine A at most 1; partition at most 1 }"""
+    (job,) = load(spec(text))
+    found = check(job, Options(handler_coverage=False)).warnings
+    assert "D816" not in [warning.code for warning in found]
