@@ -10,6 +10,7 @@ from collections.abc import Hashable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple, cast
 
 from dsmc.analyses.conformance.choices import Choices
+from dsmc.analyses.conformance.monitors import add_monitors, lower_without_fairness
 from dsmc.analyses.conformance.moves import find_plain_bags
 from dsmc.analyses.conformance.properties import name_safety_part
 from dsmc.analyses.conformance.raw import RawMark, get_action_number, get_marks, get_target
@@ -28,7 +29,6 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached, enforce, poll
 from dsmc.engine.machine import State
-from dsmc.frontend.lower import lower
 from dsmc.frontend.readings import StatedReading
 from dsmc.ir import system as y
 from dsmc.ir.history import UNDECIDED, Promise
@@ -82,7 +82,7 @@ class GuaranteeJudge:
     @cached_property
     def system(self) -> y.System:
         """The system with the observers, and with its wide choices as written. Raises `Mistakes`."""
-        return lower(self.program)
+        return add_monitors(lower_without_fairness(self.program))
 
     def summarise(self, run: Replay) -> Hashable:
         """Return a key that is equal for runs that have the same actions and the same history."""

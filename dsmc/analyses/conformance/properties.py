@@ -12,12 +12,12 @@ from dsmc.ir import system as y
 from dsmc.ir.build import conj
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
-from dsmc.ir.temporal import Always, Now, is_liveness, list_conjuncts
+from dsmc.ir.temporal import Always, Eventually, Now, is_liveness, list_conjuncts
 
-_NOT_OF_RUNS = "no finite run can violate it"
+_NOT_OF_RUNS = "no single run can violate it"
 _NOT_AT_REST = "partial logs do not show the system at rest"
 _NO_JOINT_DEADLOCK = "a further id can always begin"
-_NOT_AN_INVARIANT = "a log could violate it, but only `ltl` of the form `always e` is judged"
+_NOT_AN_INVARIANT = "partial logs could violate it, but are judged only against `always e`"
 _NOT_OF_EACH_ID = "the ids are checked one at a time"
 #: The reasons that leave no doubt.
 _BEYOND_LOGS = (_NOT_OF_RUNS, _NOT_AT_REST, _NO_JOINT_DEADLOCK)
@@ -39,7 +39,7 @@ def select_properties(
     """Divide the properties. The `omitted` ones cannot be judged on the run of a single id."""
     properties: list[y.Property] = []
     reasons: dict[str, str] = {}
-    for prop in map(_restate_as_invariant, program.properties):
+    for prop in map(_restate_without_history, program.properties):
         reason = _explain_omission(prop, omitted, partial=partial)
         if not reason:
             properties.append(prop)
@@ -51,8 +51,7 @@ def select_properties(
     for promise in program.promises:
         names = list_properties(program, promise)
         judged = _list_judged(program, promise, partial=partial)
-        reason = _NOT_OF_RUNS if is_temporal(program, promise) else _NOT_AT_REST
-        reasons |= {name: reason for name in names if name not in judged}
+        reasons |= {name: _NOT_AT_REST for name in names if name not in judged}
         if promise.property in omitted:
             reasons |= dict.fromkeys(judged, _NOT_OF_EACH_ID)
         elif judged:
@@ -71,21 +70,26 @@ def select_properties(
 
 def _explain_omission(prop: y.Property, omitted: Container[str], *, partial: bool) -> str:
     """Return why a property is not judged, or else the empty string."""
-    if isinstance(prop, y.Temporal) and not is_liveness(prop.formula):
-        return _NOT_AN_INVARIANT
-    if not isinstance(prop, (y.Invariant, y.Transition, *y.AT_REST)):
+    if not isinstance(prop, (y.Invariant, y.Transition, y.Temporal, *y.AT_REST)):
         return _NOT_OF_RUNS
-    if partial and isinstance(prop, y.AT_REST):
+    if partial and isinstance(prop, y.Temporal) and not is_liveness(prop.formula):
+        return _NOT_AN_INVARIANT
+    if partial and isinstance(prop, (y.Temporal, *y.AT_REST)):
         return _NOT_AT_REST
     if prop.name in omitted:
         return _NO_JOINT_DEADLOCK if isinstance(prop, y.NoDeadlock) else _NOT_OF_EACH_ID
     return ""
 
 
-def _restate_as_invariant(prop: y.Property) -> y.Property:
-    """Return an invariant in place of a formula `always e`, and any other property as it is."""
+def _restate_without_history(prop: y.Property) -> y.Property:
+    """Return a condition on states in place of a formula that needs no monitor, and any other as it is."""
     if not isinstance(prop, y.Temporal):
         return prop
+    match prop.formula:
+        case Always(Eventually(Now(condition))) | Eventually(Always(Now(condition))):
+            # The last state is the only one that repeats.
+            return y.Quiescent(prop.name, condition, prop.doc).at(prop.span)
+
     conditions = []
     for conjunct in list_conjuncts(prop.formula):
         match conjunct:
@@ -106,11 +110,11 @@ def _list_readings(program: Program, promise: Promise, *, partial: bool) -> Iter
 
 def _list_judged(program: Program, promise: Promise, *, partial: bool) -> list[str]:
     """Return the names of the parts of a guarantee that logs can violate."""
-    if is_temporal(program, promise):
-        return []
     names = list_properties(program, promise)
     if not partial:
         return names
+    if is_temporal(program, promise):
+        return []
     has_safety_part = any(part.safety for part in find_parts(program, promise))
     return names[:1] if has_safety_part else []
 

@@ -98,8 +98,10 @@ def test_work_that_needs_an_untried_value_is_unknown(spec, guard):
 
 
 def test_numbers_that_are_no_ids_share_one_lowering(spec, monkeypatch):
-    lower, programs = whole.lower, []
-    monkeypatch.setattr(whole, "lower", lambda one: programs.append(one) or lower(one))
+    lower, programs = whole.lower_without_fairness, []
+    monkeypatch.setattr(
+        whole, "lower_without_fairness", lambda one: programs.append(one) or lower(one)
+    )
     text = """type Account = 1..3
     type Cents = 0..5
     event paid(account: Account, cents: Cents)

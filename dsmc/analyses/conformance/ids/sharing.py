@@ -15,6 +15,7 @@ locals of one long step.
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import TypeGuard
 
 from dsmc.analyses.conformance.ids.footprints import is_in_footprint
 from dsmc.analyses.conformance.ids.threads import (
@@ -31,8 +32,9 @@ from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.faults import STOPPING
-from dsmc.ir.names import written
+from dsmc.ir.names import own, written
 from dsmc.ir.ops import Op
+from dsmc.ir.temporal import Formula, conditions, has_next, list_conjuncts, map_conditions
 from dsmc.ir.traversal import remove_assignments
 
 _LOOKUPS = (Op.GET, Op.IN, Op.BAG_HAS)
@@ -133,7 +135,9 @@ class Sharing:
                 raise self._blame_variable(variable.name)
 
     def concerns_each_id(self, prop: y.Property) -> bool:
-        """Is it a condition on states or steps that says the same of each id, or nothing of any?"""
+        """Is it a property that says the same of each id, or nothing of any?"""
+        if isinstance(prop, y.Temporal):
+            return self._is_formula_of_each_id(prop.formula)
         if not isinstance(prop, y.Invariant | y.Transition | y.Quiescent) or y.find_refinement(
             prop
         ):
@@ -150,6 +154,37 @@ class Sharing:
         except SharingError:
             return False
         return sum(self.has_id(binder.type) for binder in binders) < 2
+
+    def _is_formula_of_each_id(self, formula: Formula) -> bool:
+        """Is it a conjunction with the same parts for each id? The type checker has unrolled `forall`."""
+        if has_next(formula):
+            return False  # it counts the steps of the other ids too
+
+        parts_by_id: dict[t.Value, set[Formula]] = {id: set() for id in t.values(self.id_type)}
+        for conjunct in list_conjuncts(formula):
+            parts = (part for condition in conditions(conjunct) for part in x.walk(condition))
+            ids = {part.value for part in parts if self._is_id_literal(part)}
+            if len(ids) > 1:
+                return False
+            general = map_conditions(self._generalise, conjunct)
+            try:
+                self._check_expressions(conditions(general))
+            except SharingError:
+                return False
+            for id in ids:
+                parts_by_id[id].add(general)
+
+        first, *others = parts_by_id.values()
+        return all(parts == first for parts in others)
+
+    def _is_id_literal(self, e: x.Expr) -> TypeGuard[x.Lit]:
+        return isinstance(e, x.Lit) and e.type == self.id_type
+
+    def _generalise(self, e: x.Expr) -> x.Expr:
+        """Return an expression with one name in place of each id that it mentions."""
+        if self._is_id_literal(e):
+            return x.Local(own("id"), self.id_type)
+        return x.map_children(self._generalise, e)
 
     def list_own_events(self, history: str) -> list[s.Mark] | None:
         """Return the events of a history, or None unless each depends on the id of its step alone.

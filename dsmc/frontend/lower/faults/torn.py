@@ -1,7 +1,8 @@
 """The default disk, which may write back any page before its `sync`.
 
 A *page* is what the disk writes at once: an entry of a buffered map, the copies of one element in a set
-or bag, or else a whole buffered variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave either row, both or neither.
+or bag, or else a whole buffered variable. After `rows[1] := 5; rows[2] := 5`, a crash may thus leave
+either row, both or neither.
 
 The state has one disk copy of each page, not all values since the last `sync`. Whether a value has
 reached the disk is chosen at the last possible moment: when it is overwritten, or in the crash. So a

@@ -83,7 +83,7 @@ class ElementPages:
         return x.Apply(Op.BAG_DISTINCT, (merged,), merged.type)
 
     def _differs(self, other: x.Expr) -> x.Expr:
-        """Return the condition that the element occurs more or less often in a value than in the written one."""
+        """Return the condition that a value and the written one differ in the element."""
         return x.negation(x.equal(self._count(self._written), self._count(other)))
 
     def _count(self, collection: x.Expr) -> x.Expr:
