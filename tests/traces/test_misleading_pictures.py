@@ -19,8 +19,7 @@ role Disk {
     begun := true
     tx.begin
     tx.write(1, 1); tx.write(2, 1)
-    log := {1, 2}
-    sync log
+    atomic { log := {1, 2}; sync log }
     tx.commit
     rows[1] := 1
     rows[2] := 1
