@@ -210,10 +210,11 @@ class _Refines:
         for name in self._namesakes:
             declared = self._abstract.declared[name].node
             assert isinstance(declared, ast.Const)
-            if declared.value is None or abstract_constants.has_declared_value(
-                self._abstract, name
-            ):
+            if declared.value is None:
                 continue
+            if abstract_constants.has_declared_value(self._abstract, name):
+                continue
+
             concrete = self._scope.constants[name]
             message = (
                 f"`{name}` is {show(concrete.type, concrete.value)} here,"
