@@ -89,7 +89,9 @@ def test_a_receive_in_a_loop_starts_empty(checked):
 )
 def test_the_suggested_form_changes_the_verdict(spec, engine, code, old, new, misleading, meant):
     page = CODES[code]
-    for text, codes, verdict in ((page.wrong, [code], misleading), (page.right, [], meant)):
+    # What `start` sends on a synchronous network has arrived before a partition can be in its way.
+    expected = [code, "D816"] if "partition" in new else [code]
+    for text, codes, verdict in ((page.wrong, expected, misleading), (page.right, [], meant)):
         (job,) = load(spec(text.replace(old, new)))
         assert [w.code for w in check_warnings(job)] == codes
         assert check(job, Options(engine=engine)).results[0].word == verdict

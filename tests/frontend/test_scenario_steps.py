@@ -89,7 +89,8 @@ def test_a_range_error_leaves_an_impossible_scenario_open(checked, script, word)
 @pytest.mark.parametrize("groups", ["{2} | {1}", "{2} | {1, 3}", "{1} | {2} | {3}"])
 @pytest.mark.parametrize(("kind", "never"), [("", "impossible"), ("impossible", "holds")])
 def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, groups, kind, never):
-    text = f"role A[3] {{}}\nscenario s {kind} {{ partition {groups} }}"
+    text = "message M\nrole A[3] { on start { broadcast M to others }; on M { skip } }"
+    text += f"\nscenario s {kind} {{ partition {groups} }}"
     report = checked(text, f"{fault} at most 1")
     assert [w.code for w in check_warnings(report.job)] == ["D812"] * (words(report)["s"] == never)
 
@@ -97,7 +98,7 @@ def test_a_partition_gets_a_warning_exactly_if_it_cannot_occur(checked, fault, g
 @pytest.mark.parametrize("other", ["", "; partition", "; flap {3} | {2}", "; partition at most 0"])
 def test_a_partition_line_matches_a_one_way_fault_whatever_else_is_declared(checked, other):
     text = """message M
-    role A[3] { on start { send M to A.1 }; on M { skip } }
+    role A[3] { on start { broadcast M to others }; on M { skip } }
     scenario s impossible { ...; partition {1} | {2, 3}; A.1 on M from A.2 }"""
     report = checked(text, f"partition asymmetric at most 1{other}")
     assert (words(report)["s"], check_warnings(report.job)) == ("violated", ())
