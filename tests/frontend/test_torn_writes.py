@@ -8,6 +8,7 @@ from dsmc import CodeMismatch, Mistakes, check_code, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.frontend.compile import compile_job
 from dsmc.frontend.syntax.format import format_source
+from dsmc.reduce.symmetry.detect import find_group
 from dsmc.reports.basis import get_basis
 from dsmc.traces.render.text import render
 from dsmc.traces.scenarios.export import export_scenario, reproduces
@@ -47,6 +48,7 @@ def write_store(declaration, code):
         ("set<0..2>", "x += 0; x += 1", ["{}", "{0}", "{1}", "{0, 1}"]),
         ("set<0..2> = {0, 2}", "x := {1, 2}", ["{2}", "{0, 2}", "{1, 2}", "{0, 1, 2}"]),
         ("set<0..2>", "x += 0; x -= 0; x += 1", ["{}", "{0}", "{1}", "{0, 1}"]),
+        ("set<0..19> = {0}", "x -= 0; x += 19", ["{}", "{0}", "{19}", "{0, 19}"]),
         ("set<0..99999>", "x += 7; x -= 7; x += 9", ["{}", "{7}", "{9}", "{7, 9}"]),
         ("bag<0..1, 3>", "x := [0, 0]; x += 1", ["[]", "[0, 0]", "[1]", "[0, 0, 1]"]),
         ("bag<0..1, 1> = [0]", "x -= 0; x += 1; x -= 1", ["[]", "[0]", "[1]"]),
@@ -252,3 +254,9 @@ def test_a_large_set_is_hunted_one_element_at_a_time(checked, declaration):
     text = write_store(declaration, f"{place} := 0..19")
     text += f"invariant ordered {{ 19 in P.{place} implies 0 in P.{place} }}"
     assert words(checked(text, TORN))["ordered"] == "violated"
+
+
+def test_a_set_of_nodes_that_tears_keeps_their_symmetry(spec):
+    text = "role P[3] { buffered seen: set<P> = {}; on start { seen := others } }"
+    (job,) = load(spec(f"{text}\nfaults {{ {TORN} }}"))
+    assert find_group(compile_job(job))

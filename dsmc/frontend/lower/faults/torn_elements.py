@@ -42,6 +42,9 @@ class ElementPages:
         if after is not None and self._capacity is None:
             is_due = conj(is_due, self._differs(after))
 
+        if isinstance(self._disk.type, t.Set) and not t.is_sparse(t.set_of(self._disk.type)):
+            return self._write_back_subset(is_due)
+
         # The disk changes in the loop, so the elements are listed first.
         candidates = self._make_local("unsynced", self._list_candidates().type)
         listed = s.Let(candidates.name, self._list_candidates())
@@ -57,6 +60,19 @@ class ElementPages:
         removals = s.For(element.name, element.type, candidates, (s.If(shrinks, (choice,)),))
         additions = s.For(element.name, element.type, candidates, (s.If(grows, (choice,)),))
         return (listed, removals, additions)
+
+    def _write_back_subset(self, is_due: x.Expr) -> s.Block:
+        """Choose the elements of a small set at once. A loop over nodes would cost them their symmetry."""
+        disk = self._disk
+        element = self._element
+        binder = x.Binder(element.name, element.type, x.whole(element.type), is_due)
+        due = x.Fold(x.Quantifier.SET, (binder,), element, disk.type)
+        chosen = self._make_local("taken", disk.type)
+        pick = s.Pick(chosen.name, chosen.type, x.Apply(Op.SUBSETS, (due,), t.Set(disk.type)))
+
+        untouched = x.Apply(Op.MINUS, (disk.value, chosen), disk.type)
+        added = x.Apply(Op.INTERSECT, (self._written, chosen), disk.type)
+        return (pick, s.Assign(disk, x.Apply(Op.UNION, (untouched, added), disk.type)))
 
     def write_back_one(self) -> s.Block:
         """Choose at most one unsynced element that the disk takes."""
