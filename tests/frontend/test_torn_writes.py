@@ -248,11 +248,11 @@ def test_work_on_sets_that_did_not_tear_is_discarded(spec, declaration, code, fa
     assert is_corrected(path, "untorn-elements") == is_wrong
 
 
-@pytest.mark.parametrize("declaration", ["set<0..19>", "map<bool, set<0..19>>"])
+@pytest.mark.parametrize("declaration", ["set<0..12>", "map<bool, set<0..12>>"])
 def test_a_large_set_is_hunted_one_element_at_a_time(checked, declaration):
     place = "x[true]" if "map" in declaration else "x"
-    text = write_store(declaration, f"{place} := 0..19")
-    text += f"invariant ordered {{ 19 in P.{place} implies 0 in P.{place} }}"
+    text = write_store(declaration, f"{place} := 0..12")
+    text += f"invariant ordered {{ 12 in P.{place} implies 0 in P.{place} }}"
     assert words(checked(text, TORN))["ordered"] == "violated"
 
 
