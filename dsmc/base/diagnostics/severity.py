@@ -24,7 +24,7 @@ class Severity(enum.Enum):
 _CODES = {
     Severity.HEURISTIC: "D850 D853 D858 D871 D881 D884 D892",
     Severity.VIOLATION: "D813",
-    Severity.UNKNOWN: "D816 D849 D855",
+    Severity.UNKNOWN: "D816 D849 D855 D860",
     Severity.WARNING: (
         "D801 D802 D803 D812 D836 D844"  # lints
         " D808 D810 D814 D815 D824 D826 D859 D862"  # advice on a violation
