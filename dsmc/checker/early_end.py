@@ -1,6 +1,6 @@
 """Ends a check soon after an unexpected violation, and says in its report what was left out.
 
-An expected violation ends nothing, so a check that passes has always decided everything.
+An expected violation ends nothing, so a check that passes has always decided the spec's own properties.
 """
 
 from __future__ import annotations

@@ -35,22 +35,28 @@ class Subject(Frozen):
     def seeks_errors(self, chosen: tuple[str, ...]) -> bool:
         """Return whether the search continues for range errors once all else is decided.
 
-        It does if they are `chosen` or named in an expectation, or if everything is expected to hold
-        and nothing else could fail.
+        A model that expects no violation, or says `expect all hold`, must not pass without a verdict on them.
+        That comes with the proof of any other property, so it takes more only if runs may decide them all.
+        If some properties are `chosen`, only those count.
         """
         name = self.system.properties[self.machine.error].name
         if chosen:
             return name in chosen
-        expected = self.job.expectations
-        if any(isinstance(e, ExpectProperty) and e.name == name for e in expected):
+        lines = [e for e in self.job.expectations if isinstance(e, ExpectProperty)]
+        if any(line.name == name for line in lines):
             return True
-        return self._can_only_err and any(isinstance(e, ExpectAll) for e in expected)
+
+        violated = {line.name for line in lines if line.word == "violated"}
+        witnesses = (y.Reachable, y.Fires, y.NoError, y.Law, y.Scenario)
+        others = [prop for prop in self.system.properties if not isinstance(prop, witnesses)]
+        if self.expects_all:
+            return all(prop.name in violated or isinstance(prop, y.Temporal) for prop in others)
+        return not (violated or others)
 
     @property
-    def _can_only_err(self) -> bool:
-        """Whether the search has only witnesses to look for."""
-        good = (y.Reachable, y.Fires, y.NoError, *y.APART)
-        return all(isinstance(p, good) for p in self.system.properties)
+    def expects_all(self) -> bool:
+        """Whether the model says `expect all hold`."""
+        return any(isinstance(e, ExpectAll) for e in self.job.expectations)
 
 
 def subject(job: Job, system: System) -> Subject:

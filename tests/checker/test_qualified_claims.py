@@ -21,7 +21,9 @@ model m { expect exactly_once violated; expect all hold; %s }
 @pytest.mark.parametrize("detail", list(Detail))
 @pytest.mark.parametrize(("goal", "is_skipped"), [("x == 0", True), ("x == 2", False)])
 def test_an_early_stop_mentions_range_errors(spec, goal, is_skipped, detail):
-    report = check(*load(spec(f"{COUNTER}reachable goal {{ {goal} }}")), Options())
+    report = check(
+        *load(spec(f"{COUNTER}reachable goal {{ {goal} }}")), Options(properties=("goal",))
+    )
     text = report_text(report, detail=detail)
     assert ("did not look for later range errors" in text) == is_skipped
     assert as_data(report)["skips_range_errors"] == is_skipped
