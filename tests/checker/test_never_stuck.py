@@ -36,7 +36,9 @@ def decide(spec):
     return check_text
 
 
-@pytest.mark.not_in_ci(but=["nodes in turn", "unfair way out", "unread loop at the bound"])
+@pytest.mark.not_in_ci(
+    but=["nodes in turn", "unfair way out", "at the bound", "top-level", "beyond the bound"]
+)
 @pytest.mark.parametrize("name", LIMITS)
 def test_the_definition(decide, name):
     text, verdicts = LIMITS[name]
@@ -51,9 +53,9 @@ def test_with_reductions(decide, name):
 
 
 @pytest.mark.parametrize(
-    ("bound", "verdict"), [("explore while Clock.beats < 2", "holds"), ("", "violated")]
+    ("bound", "verdict"), [("explore while Clock.beats < 2", "unknown"), ("", "violated")]
 )
-def test_a_proof_says_that_it_takes_the_bound_for_a_way_out(spec, bound, verdict):
+def test_leaving_the_bound_is_no_way_out(spec, bound, verdict):
     # A retry to a crashed node changes nothing, so it is no loop.
     text = """message Ask
     message Answer
@@ -70,7 +72,6 @@ def test_a_proof_says_that_it_takes_the_bound_for_a_way_out(spec, bound, verdict
     (job,) = load(spec(text + bound))
     report = check(job, PLAIN)
     assert report.result("answered").word == verdict
-    assert any("for a way out" in caveat for caveat in report.caveats) == bool(bound)
 
 
 def test_a_partial_graph_proves_nothing(decide):

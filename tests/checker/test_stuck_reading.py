@@ -152,7 +152,18 @@ def test_an_undecided_loop_is_unknown(run):
     assert [unmet.unknown for unmet in report.surprises] == [True]
     assert list_excuses(report) == []
     (warning,) = report.warnings
-    assert "may be stuck: a loop has no way out within the `explore while` bound" in warning.label
+    assert "may be stuck: a state has no way out within the `explore while` bound" in warning.label
+
+
+def test_leaving_the_bound_does_not_settle_a_condition(run):
+    text = """var lit: bool
+    var tired: bool
+    fair action blink when not tired { lit := not lit }
+    fair action tire when lit { tired := true }
+    quiescent q { lit }
+    """
+    assert not run(text).surprises
+    assert run(text + "explore while not tired").result("q_never_stuck").word == "unknown"
 
 
 def test_a_design_that_never_rests_is_still_vacuous_for_other_reasons(run):

@@ -51,9 +51,9 @@ class Graph:
         inside = self.list_inside()
         return [n for n in inside if all(step.kind != WORK for step in self.list_changes(n))]
 
-    def list_recoverable(self, is_goal):
-        """Return the states from which work leads to a goal, or to what is unexplored."""
-        found = self.outside | {n for n, state in enumerate(self.states) if is_goal(state)}
+    def list_recoverable(self, goals):
+        """Return the states from which work leads to one of some states, or to a range error."""
+        found = set(goals)
         size = None
         while size != len(found):
             size = len(found)
@@ -64,11 +64,18 @@ class Graph:
         return found
 
     def judge_at_rest(self, judge, *, is_never_stuck):
-        """Return the answers of `judge` in the quiescent states. A stuck state may add False."""
+        """Return the answers of `judge` in the quiescent states.
+
+        A stuck state adds False. One whose ways out, if any, leave the bound adds None.
+        """
         answers = {judge(self.states[number]) for number in self.list_quiescent()}
         if is_never_stuck:
-            recoverable = self.list_recoverable(lambda state: judge(state) is not False)
-            answers.add(len(recoverable) == len(self.states))
+            inside = self.list_inside()
+            goals = {n for n, state in enumerate(self.states) if judge(state) is not False}
+            if not self.list_recoverable(goals | self.outside).issuperset(inside):
+                answers.add(False)
+            elif not self.list_recoverable(goals).issuperset(inside):
+                answers.add(None)
         return answers
 
     def list_stuck(self):

@@ -152,7 +152,7 @@ def check_quiescent(graph, code):
     is_never_stuck = code.node.kind == "never stuck"
     for context in list_contexts(code):
         answers |= graph.judge_at_rest(partial(judge, context), is_never_stuck=is_never_stuck)
-    return VIOLATED if False in answers else HOLDS
+    return VIOLATED if False in answers else UNKNOWN if None in answers else HOLDS
 
 
 @FORMULAS("transition")

@@ -45,8 +45,12 @@ FAULTS = {
         f"{_TESTS}test_a_partial_graph_proves_nothing",
         Edit(_METHODS, "if findings.graph.stopped:", "if False:"),
     ),
-    "stuck: a loop has a way out within the bound": Fault(
-        f"{_DEFINITION}[loop at the bound]", Edit(_GRAPH, "if shown.has_hopeless_loop", "if False")
+    "stuck: a state has a way out within the bound": Fault(
+        f"{_DEFINITION}[loop at the bound]", Edit(_GRAPH, "if shown.has_hopeless_node", "if False")
+    ),
+    "stuck: a condition settles within the bound": Fault(
+        "checker/test_stuck_reading.py::test_leaving_the_bound_does_not_settle_a_condition",
+        Edit(_GRAPH, "if must_settle and", "if False and"),
     ),
     "stuck: a subsystem keeps its part true": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",

@@ -10,7 +10,7 @@ state to a condition. The answer is the same as without merging, provided that:
 2. no fault can drop a request or a reply that is moved, and leave its caller waiting (`_build_network`);
 3. every mover commutes exactly, so no event of an operation moves (`_find_movers`);
 4. no mover changes a condition. `privacy` sees to that, because the conditions are in temporal properties;
-5. there is no `explore while`, under which the verdict also depends on the loops of the graph (`_may_merge`).
+5. there is no `explore while`, which could forbid the steps that finish a transaction (`_may_merge`).
 
 Punctual threads and notifications are left alone. The argument is in docs/design/stuck-states.md.
 """
@@ -84,10 +84,7 @@ def merge_work(source: y.System, allowed: Reductions) -> MergedWork | None:
 
 
 def _may_merge(system: y.System) -> bool:
-    """A transaction that returns to its first state leaves no loop in the graph.
-
-    That changes no way out. But a loop whose only way out lies beyond `explore while` must be seen.
-    """
+    """The argument reorders a way out and appends steps to it, so the result might leave a bound."""
     return system.within == x.TRUE
 
 

@@ -76,10 +76,19 @@ faults { lose Ack at most 1 }
 never stuck acknowledged { Client.done }
 explore while Server.term < 3
 """
+#: No code sets `done`, and all work ends.
+COUNTED_TRIES = (
+    "role A { var done: bool; var tries: 0..3; timeout again when tries < 3 { tries += 1 } }\n"
+)
+_APPROVAL = (
+    SPIN + "timeout leave when approved { done := true } }" + GOAL + "\nvar approved: bool\n"
+)
 #: Specs at the limits of the definition, each with the verdicts that would be true of it.
 LIMITS = {
     "unfair way out": (SPIN + "timeout leave when lit { done := true } }" + GOAL, "holds"),
     "plain action": (SPIN + "action leave { done := true } }" + GOAL, "violated"),
+    "plain top-level action": (_APPROVAL + "action approve { approved := true }", "violated"),
+    "fair top-level action": (_APPROVAL + "fair action approve { approved := true }", "holds"),
     "crash": (SPIN + "on restart { done := true } }\nfaults { restart A }" + GOAL, "violated"),
     "failed call": (
         SPIN
@@ -138,7 +147,16 @@ LIMITS = {
     "late copy": (DESIGNS["bug_late_copy"], "violated"),
     "loop at the bound": (DESIGNS["bug_network_bound"], "unknown"),
     "unread loop at the bound": (_UNREAD_LOOP, "unknown"),
-    "cut by the bound": (DESIGNS["ok_explore_while"], "holds"),
+    "cut by the bound": (DESIGNS["ok_explore_while"], "unknown"),
+    "work ends beyond the bound": (COUNTED_TRIES + "explore while A.tries < 3" + GOAL, "unknown"),
+    "way out within the bound": (
+        RESEND + "role B { on Put { reply Ack } }\nexplore while network.len <= 2" + GOAL,
+        "holds",
+    ),
+    "goal at the bound": (
+        SPIN + "timeout leave { done := true } }\nexplore while not A.done" + GOAL,
+        "holds",
+    ),
     "side heartbeat": (DESIGNS["ok_side_heartbeat"], "holds"),
     "two credits": (DESIGNS["ok_two_credits"], "holds"),
 }

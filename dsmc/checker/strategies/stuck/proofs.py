@@ -22,8 +22,6 @@ from dsmc.reduce.plan import SWITCHES, Reductions
 #: The reductions that preserve stuck states (see `reduce.protocol.stuck` for local steps).
 #: `any_order` would add ways out, and partial-order reduction would remove some.
 PRESERVING = ("symmetry", "dead_values", "slices", "dead_messages", "local_steps")
-#: These keep the ways out of each state, but may remove a loop, such as that of an unread counter.
-HIDING_LOOPS = tuple(name for name in PRESERVING if name != "symmetry")
 
 #: Checks the named properties of a program within some work, and returns those that hold.
 Prover: TypeAlias = Callable[
@@ -38,7 +36,6 @@ class Termination(Method):
     exemptions = {  # noqa: RUF012
         Condition.COMPLETE_GRAPH: "it reasons about the code, and builds no graph",
         Condition.HARMLESS_COPIES: "its ranking covers any number of copies, and counts a merged send too",
-        Condition.NO_BOUND: "it covers the states beyond the bound too, so no loop can hide there",
     }
 
     def examine(self, task: Task) -> Findings | None:
