@@ -327,9 +327,41 @@ CORRECTED = {
     "0.13.0: `next` counts a merged call as one step": Fault(
         f"{_PLAIN}[counted_steps]", Edit(_FAIL, "despite=harmless", 'despite=[*harmless, "next"]')
     ),
-    "0.12.0: a reduction removes the loop at the bound": Fault(
+    "0.14.0: leaving the bound is a way out": Fault(
         "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",
-        Edit("checker.strategies.stuck.state_graph", "and found.may_lack_loops", "and False"),
+        Edit("checker.strategies.stuck.state_graph", "if shown.has_hopeless_node", "if False"),
+    ),
+    "0.14.0: work that ends beyond the bound is never stuck": Fault(
+        "checker/test_never_stuck.py::test_the_definition[work ends beyond the bound]",
+        Edit(
+            "checker.strategies.stuck.methods",
+            "if method.needs(Condition.NO_BOUND) and",
+            "if False and",
+        ),
+    ),
+    "0.14.0: a plain top-level action is work": Fault(
+        "checker/test_never_stuck.py::test_the_definition[plain top-level action]",
+        Edit("frontend.typecheck.program", "y.Kind.REQUEST if", "y.Kind.ACTION if"),
+    ),
+    "0.14.0: an expected violation hides a range error": Fault(
+        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-finite]",
+        Edit(
+            "checker.subject",
+            "return any(isinstance(e, ExpectAll) for e in self.job.expectations)",
+            "return False",
+        ),
+    ),
+    "0.14.0: a variant skips the range errors": Fault(
+        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-growing]",
+        Edit("checker.plan.variants", "skipped and combined.evidence.requires_errors", "False"),
+    ),
+    "0.14.0: a reached goal hides a range error": Fault(
+        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[only a goal-finite]",
+        Edit("checker.subject", "return not (violated or others)", "return False"),
+    ),
+    "0.14.0: a bound without states passes": Fault(
+        "checker/test_empty_bounds.py::test_nothing_holds_without_a_state[sample-0..2]",
+        Skip("checker.review.hazards.bounds", "find_empty_bound", "iter(())"),
     ),
     "0.13.0: fresh messages ignore copies that are merged in a queue": Fault(
         "checker/test_fresh_messages.py::test_a_stuck_design_is_not_proved[copies merge in a queue]",

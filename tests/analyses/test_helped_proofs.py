@@ -245,7 +245,7 @@ def test_pasted_lemmas_are_not_vacuous(run_dsmc, spec):
 
 
 def test_a_proof_says_how_to_decide_stuck_states(spec):
-    text = "var done: bool = false\naction finish { done := true }\nnever stuck ends { done }"
+    text = "var done: bool = false\nfair action finish { done := true }\nnever stuck ends { done }"
     assert "`expect ends unknown`" in get_notes(prove(*load(spec(text))))["ends"]
 
 

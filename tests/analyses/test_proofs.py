@@ -158,10 +158,10 @@ COPIES = """var epoch: 0..100 = 0
 var flushed: 0..100 = 0
 var copied: 0..100 = 0
 var lag: 0..100 = 0
-action bump when epoch < 100 { epoch += 1 }
-action flush when flushed < epoch { flushed += 1 }
-action copy when copied < flushed { copied += 1 }
-action measure when copied == flushed { lag := epoch - copied }
+fair action bump when epoch < 100 { epoch += 1 }
+fair action flush when flushed < epoch { flushed += 1 }
+fair action copy when copied < flushed { copied += 1 }
+fair action measure when copied == flushed { lag := epoch - copied }
 invariant behind { copied <= epoch }
 """
 

@@ -10,7 +10,7 @@ from dsmc.reports.json import proof_data
 from dsmc.reports.text import render_text
 from tests.support.generator import load_text
 
-COUNTER = "var n: 0..9 = 0\nvar m: 0..9 = 0\naction up when n < 3 { n += 1; m := n }\n"
+COUNTER = "var n: 0..9 = 0\nvar m: 0..9 = 0\nfair action up when n < 3 { n += 1; m := n }\n"
 SILENT = """history log: broadcast<0..1>
 role P[2] {
   var ready: bool = false

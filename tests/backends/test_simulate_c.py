@@ -48,9 +48,9 @@ invariant lower { n < 8 }
 transition climbs { n >= old(n) }
 """,
     "rest, deadlock and steps that lead nowhere": """var n: 0..5 = 0
-action stay when n < 4 { n := n }
-action up when n < 4 { n += 1 }
-action jump(k in 0..5) when n == 2 { pick j in 0..5 where j < k
+fair action stay when n < 4 { n := n }
+fair action up when n < 4 { n += 1 }
+fair action jump(k in 0..5) when n == 2 { pick j in 0..5 where j < k
   n := j }
 quiescent at_four { n == 3 }
 no deadlock

@@ -22,8 +22,8 @@ DIGITS = """spec digits
 const DIGITS: 1..9 = 6
 var digits: map<1..DIGITS, 0..9>
 var n: 0..3
-action raise(d in 1..DIGITS) when digits[d] < 9 { digits[d] := min(digits[d] + 1, 9) }
-action count { n := min(n + 1, 3) }
+fair action raise(d in 1..DIGITS) when digits[d] < 9 { digits[d] := min(digits[d] + 1, 9) }
+fair action count { n := min(n + 1, 3) }
 invariant easy { n < 4 }
 quiescent full { forall d in 1..DIGITS: digits[d] == 9 }
 """

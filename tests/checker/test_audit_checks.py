@@ -23,7 +23,7 @@ from tests.support.invariants import learn, sample_briefly
 pytestmark = pytest.mark.quick
 
 STEPS = 3_000
-COUNTER = "var n: 0..3 = 0\naction up when n < 3 { n += 1 }\n"
+COUNTER = "var n: 0..3 = 0\nfair action up when n < 3 { n += 1 }\n"
 SHORT_COUNTER = COUNTER.replace("n < 3", "n < 2")
 
 

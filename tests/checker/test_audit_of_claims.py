@@ -28,10 +28,10 @@ var a: 0..3 = 0
 var b: 0..3 = 0
 var limit: 0..3 = 2
 var log: seq<0..3> = []
-action up when a < limit { a += 1 }
-action copy when b < 3 { b := a; assert b != 2 }
-action overflow when a == 2 { b := b + 2 }
-action idle when b == 1 { b := 1 }
+fair action up when a < limit { a += 1 }
+fair action copy when b < 3 { b := a; assert b != 2 }
+fair action overflow when a == 2 { b := b + 2 }
+fair action idle when b == 1 { b := 1 }
 invariant low { a < 2 }
 quiescent done { a == 2 }
 """

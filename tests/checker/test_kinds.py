@@ -94,8 +94,8 @@ def test_other_nodes_and_orders_make_no_new_kind(run, reductions):
             id="transition",
         ),
         pytest.param(
-            """action a when y == 0 { y := 1; either { x := 1 } or { x := 2 } }
-            action idle when y == 1 { let kept = x; x := 0; x := kept }
+            """fair action a when y == 0 { y := 1; either { x := 1 } or { x := 2 } }
+            fair action idle when y == 1 { let kept = x; x := 0; x := kept }
             quiescent p { x == 0 }""",
             ["`x := 1`", "`x := 2`"],
             id="quiescent",

@@ -149,8 +149,8 @@ HARD = """spec hard
 var x: map<0..11, 0..9>
 var lit: bool
 var n: 0..3
-action count(i in 0..11) when x[i] < 9 { x[i] := min(x[i] + 1, 9) }
-action flip { lit := not lit; n := min(n + 1, 3) }
+fair action count(i in 0..11) when x[i] < 9 { x[i] := min(x[i] + 1, 9) }
+fair action flip { lit := not lit; n := min(n + 1, 3) }
 invariant easy { n < 4 }
 quiescent full { forall i in 0..11: x[i] == 9 }
 """

@@ -20,7 +20,7 @@ enum Version { first, second }
 const VERSION: Version = first
 var x: 0..3 = 0
 var s: set<0..3> = {}
-action up when x < 2 { x := x + 1 }
+fair action up when x < 2 { x := x + 1 }
 action never when x == 3 and s == {} { x := 0 }
 
 invariant implied { x == 3 implies x > 2 }

@@ -28,11 +28,11 @@ FORGETFUL = ROOT / "models/forgetful_commit.dsm"
 ALL = """spec all
 var n: 0..6 = 0
 var stuck: bool = false
-action up when n < 6 and not stuck { n += 1 }
-action wrong when n == 4 { n += 3 }
-action checked when n == 3 { assert n < 3; n := 0 }
-action halt when n == 5 { stuck := true }
-action never when n > 6 { n := 0 }
+fair action up when n < 6 and not stuck { n += 1 }
+fair action wrong when n == 4 { n += 3 }
+fair action checked when n == 3 { assert n < 3; n := 0 }
+fair action halt when n == 5 { stuck := true }
+fair action never when n > 6 { n := 0 }
 invariant below { n < 6 }
 invariant sane { n <= 6 }
 transition by_one { n <= old(n) + 1 and n > 0 }

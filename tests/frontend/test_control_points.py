@@ -169,7 +169,7 @@ def test_an_unused_constant_is_evaluated(checked, code):
 def test_the_parameter_of_an_action_reads_a_label(checked):
     text = """var x: 0..1 = 0
     role R[2] { process { waiting: await x == 1 } }
-    action wake(p in R where p.at(waiting)) { x := 1 }
+    fair action wake(p in R where p.at(waiting)) { x := 1 }
     quiescent woken { x == 1 }"""
     assert words(checked(text))["woken"] == "holds"
 

@@ -18,8 +18,8 @@ SPEC = Spec(
     """var x: 0..50 = 0
     var top: 0..50 = 0
     var done: bool = false
-    action put(v in 0..top) { x := v }
-    action finish(v in 0..50) when v * v == top * top + 49 { done := true }
+    fair action put(v in 0..top) { x := v }
+    fair action finish(v in 0..50) when v * v == top * top + 49 { done := true }
     invariant zero { x == 0 }
     quiescent finished { done }
     """,

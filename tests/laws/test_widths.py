@@ -18,7 +18,7 @@ const HIGH = 3
 {AMOUNT}
 var x: Amount = LOW
 var done: bool = false
-action put(v in Amount) when not done {{ done := true; x := v }}
+fair action put(v in Amount) when not done {{ done := true; x := v }}
 quiescent finished {{ done }}
 invariant below_top {{ x < HIGH }}
 """

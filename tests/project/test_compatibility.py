@@ -109,6 +109,8 @@ def test_checkpoints_open_and_start_again(run, args, counts):
 def test_a_search_that_used_partial_order_starts_again(run, monkeypatch):
     monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release_246d402c", Path("later")))
     original = {path: path.read_bytes() for path in Path("checkpoint").glob("counters/*/*")}
+    counters = Path("counters.dsm")  # the upgrade step for a top-level action that is work
+    counters.write_text(counters.read_text().replace("action", "fair action"))
     result = resume(run, "counters.dsm", "--always-reduce", "--without", "partial-order")
     assert result.exit_code == 0, result.output
     assert "was reduced differently (partial order" in result.stdout

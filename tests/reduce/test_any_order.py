@@ -97,7 +97,8 @@ ORDERED = {
         action add(k in S, v in bool) { all += (k, v) }
         action scan { for e in all { last := some(e.0) } }
         invariant i { last == none or all != {} }""",
-    "guard": FIRST + "action a when exists k in S: m[k]? { done := true }\nquiescent q { done }",
+    "guard": FIRST
+    + "fair action a when exists k in S: m[k]? { done := true }\nquiescent q { done }",
     "invariant": FIRST + "invariant i { exists k in S: m[k]? }",
     "goal": FIRST + "reachable r { exists k in S: m[k]? }",
 }
@@ -114,7 +115,7 @@ def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
 
 def test_choose_keeps_its_order_where_more_steps_could_hide_a_violation(spec):
     text = """symbols S[2]; var seen: set<S>
-        action a { seen += choose k in S: true }
+        fair action a { seen += choose k in S: true }
         quiescent q { seen == S }"""
     assert words(compare(spec(text))) == {"q": "violated"}
 

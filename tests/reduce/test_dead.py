@@ -165,8 +165,8 @@ ALIVE = (
     "var x: 0..2 = 0\naction go(n in 0..2) when p == a { if n > 0 { x := n }; p := b }\n"
     "action back when p == b { p := a }\naction look when p == a and x == 1 { skip }",
     # to change it is all that an action does: a system that does this does not rest
-    "var x: 0..2 = 0\naction put(n in 0..2) when p == a { x := n; p := b }\n"
-    "fair action other(n in 0..2) when p == b { x := n }\naction look when p == a and x == 1 { skip }\n"
+    "var x: 0..2 = 0\nfair action put(n in 0..2) when p == a { x := n; p := b }\n"
+    "fair action other(n in 0..2) when p == b { x := n }\nfair action look when p == a and x == 1 { skip }\n"
     "quiescent q { p == c }",
     # what is added to it may be too much
     "var x: 0..2 = 0\naction go when p == a and x == 1 { p := b }\naction more { x += 1 }",

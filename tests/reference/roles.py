@@ -240,7 +240,7 @@ def list_action_runs(run, action):
             one.oblige(Fairness(owner, subject))
         elif node.fairness in ("fair", "strong fair"):
             one.oblige(Fairness(owner, (subject, arguments), node.fairness == "strong fair"))
-        elif run.node:
+        else:
             one.kind = REQUEST
         try:
             is_enabled = messages.passes(node.when, context, {})

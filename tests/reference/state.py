@@ -125,7 +125,7 @@ class Fairness(NamedTuple):
     is_strong: bool = False
 
 
-#: Kinds of step. A plain role action, and any step of a slow node, is a REQUEST: it need not happen.
+#: Kinds of step. A plain action, and any step of a slow node, is a REQUEST: it need not happen.
 #: Only WORK prevents quiescence, and WORK and REQUEST prevent a deadlock.
 WORK, REQUEST, FAULT = "work", "request", "fault"
 

@@ -85,7 +85,7 @@ def test_a_request_does_not_prevent_rest():
     role Peer { var lit: bool = false
       action toggle { lit := not lit } }
     var t: 0..250 = 0
-    action wait when t < 250 { t += 1 }
+    fair action wait when t < 250 { t += 1 }
     quiescent early { t < 250 }
     """
     assert prove(text)[0] == {"no_range_error"}

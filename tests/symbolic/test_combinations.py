@@ -23,11 +23,11 @@ ACCOUNTS = f"""{MONEY}role Account[16] {{ var balance: Money in Money }}
 invariant bad {{ Account.3.balance != 777 or Account.16.balance != Account.9.balance + 5 }}
 invariant good {{ Account.1.balance div 2 <= Account.1.balance }}"""
 PICKS = f"""{MONEY}var m: map<1..10, Money> = [k: 0 for k in 1..10]
-action fill when m[1] == 0 {{ for k in 1..10 {{ pick v in Money where v > 100 * k; m[k] := v }} }}
+fair action fill when m[1] == 0 {{ for k in 1..10 {{ pick v in Money where v > 100 * k; m[k] := v }} }}
 invariant bad {{ m[10] != m[1] + 12345 }}
 quiescent good {{ m[10] > 1000 }}"""
 PARAMETERS = f"""{MONEY}var total: 0..9 * TOP = 0
-action add({", ".join(f"{name} in Money" for name in "abcdefghi")})
+fair action add({", ".join(f"{name} in Money" for name in "abcdefghi")})
   when total == 0 and 7 < a and a < e and e < i {{ total := {" + ".join("abcdefghi")} }}
 invariant bad {{ total != 12345 }}
 quiescent good {{ total > 0 }}"""
@@ -35,7 +35,7 @@ quiescent good {{ total > 0 }}"""
 SMALL_RANGES = f"""{MONEY}var m: map<1..8, Money>
 var done: bool = false
 init {{ for k in 1..8 {{ pick v in 5..TOP; m[k] := v }} }}
-action charge when not done {{ for k in 1..8 {{ pick fee in 0..m[k]; m[k] -= fee }}; done := true }}
+fair action charge when not done {{ for k in 1..8 {{ pick fee in 0..m[k]; m[k] -= fee }}; done := true }}
 invariant bad {{ m[8] != 2 }}
 quiescent good {{ done }}"""
 SPECS = {"accounts": ACCOUNTS, "picks": PICKS, "parameters": PARAMETERS, "small": SMALL_RANGES}

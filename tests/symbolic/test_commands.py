@@ -82,7 +82,7 @@ def test_simulation_finds_and_replays_a_violation(spec, text):
 
 def test_simulation_takes_no_state_for_the_end_that_a_rare_value_leaves(spec):
     text = f"""{MONEY}var x: Money = 0
-    action a(m in Money) when x == 0 and m mod 9973 == 17 and 2 * m > TOP {{ x := m }}
+    fair action a(m in Money) when x == 0 and m mod 9973 == 17 and 2 * m > TOP {{ x := m }}
     quiescent moved {{ x > 0 }}"""
     found = simulate(load(spec(text))[0], Plan(runs=3, depth=3))
     assert [r.verdict for r in found.results] == [Verdict.UNKNOWN]

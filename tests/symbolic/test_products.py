@@ -161,8 +161,8 @@ AT_REST = {
 @pytest.mark.parametrize("name", AT_REST)
 def test_rest_is_decided_with_arithmetic(run, name):
     head, stuck = AT_REST[name]
-    report = run(f"""action put(v in Money) when n == 0 {{ n := 1; x := v }}
-        action finish{head.replace("()", "").replace("when", "when n == 1 and (")}) {{ n := 2 }}
+    report = run(f"""fair action put(v in Money) when n == 0 {{ n := 1; x := v }}
+        fair action finish{head.replace("()", "").replace("when", "when n == 1 and (")}) {{ n := 2 }}
         quiescent done {{ n == 2 }}""")
     assert words(report) == {"done": "holds" if stuck is None else "violated"}
     assert stuck is None or get_last_state(report, "done")["x"] == stuck

@@ -36,7 +36,7 @@ from tests.support.symbolic.cases import HEAD
 from tests.support.symbolic.compare import compare_engines, compare_handles
 from tests.support.symbolic.points import list_points
 
-PUT = "action put(v in Amount) when n == 0 { n := 1; x := v }\n"
+PUT = "fair action put(v in Amount) when n == 0 { n := 1; x := v }\n"
 RISE = "action rise(v in 0..1) when x + v in Amount { x += v }\n"
 #: Only a step that the engine cannot execute violates this invariant.
 UNSUPPORTED = """const SQUARES = [k: k * k for k in 0..299]
@@ -67,11 +67,11 @@ CASES = {
           action lead when x == 1 and held == some(2) { is_first := true; x := 2 }
         }""",
     "chosen_quotient": PUT
-    + """action halve(v in -9..9) when n == 1 and v div 3 == x { n := 2 }
+    + """fair action halve(v in -9..9) when n == 1 and v div 3 == x { n := 2 }
         quiescent small_moves { n == 2 or x == 4 or x == -4 }
         quiescent all_move { n == 2 }""",
     "quantified": PUT
-    + """action root(v in Amount) when n == 1 and v * v == x { n := 2 }
+    + """fair action root(v in Amount) when n == 1 and v * v == x { n := 2 }
         quiescent one_moves { n == 2 or x != 1 }""",
 }
 A = name_unknown(0)
@@ -142,7 +142,7 @@ def test_a_step_that_may_change_nothing_leaves_quiescence_open(monkeypatch):
         return [Path(UnsupportedError("a comparison"), condition, ())]
 
     monkeypatch.setattr(SymbolicMachine, "compare", fail)
-    assert 0 in search("action stay { x := y }\nquiescent moved { n == 1 }").refused
+    assert 0 in search("fair action stay { x := y }\nquiescent moved { n == 1 }").refused
 
 
 def test_an_open_query_shows_no_cover(monkeypatch):

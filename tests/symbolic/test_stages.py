@@ -155,10 +155,10 @@ def test_a_violation_is_inevitable_only_for_all_values(run, escape, is_inevitabl
         MONEY
         + f"""var phase: 0..4 = 0
         var b: Money = 0
-        action good when phase == 0 {{ phase := 4 }}
-        action bad when phase == 0 {{ phase := 1 }}
-        action bid(c in Money) when phase == 1 {{ b := {"0" if is_inevitable else "c"}; phase := 2 }}
-        action close when phase == 2 {{ phase := if {escape} then 4 else 3 }}
+        fair action good when phase == 0 {{ phase := 4 }}
+        fair action bad when phase == 0 {{ phase := 1 }}
+        fair action bid(c in Money) when phase == 1 {{ b := {"0" if is_inevitable else "c"}; phase := 2 }}
+        fair action close when phase == 2 {{ phase := if {escape} then 4 else 3 }}
         quiescent ends_well {{ phase == 4 }}"""
     )
     assert ("after step 1, the violation is inevitable" in run(text)) is is_inevitable

@@ -63,8 +63,8 @@ CASES = {
       timeout go when n == 0 and x + y > 3 {{ n := 1 }}
     }}
     {AT_REST}""",
-    "related sums": f"""{PAIR}action order when n == 0 and x <= y {{ n := 1 }}
-    action add when n == 1 and x + y > 3 {{ n := 2; z := x + y }}
+    "related sums": f"""{PAIR}fair action order when n == 0 and x <= y {{ n := 1 }}
+    fair action add when n == 1 and x + y > 3 {{ n := 2; z := x + y }}
     quiescent stuck {{ n != 1 or x != 1 or y != 2 }}
     quiescent moves {{ n != 1 or x != 2 }}""",
     "two sums": """var x: 0..4 in 0..4

@@ -526,9 +526,9 @@ def test_who_waits_for_which_message(traced: Traced) -> None:
 ACTIONS = """
 spec actions
 var x: 0..3 = 0
-action up(by in 1..2) when x + by < 3 and x >= 0 { x := x + by }
-action late when x == 3 { x := 0 }
-action idle when x == 2 { x := 2 }
+fair action up(by in 1..2) when x + by < 3 and x >= 0 { x := x + by }
+fair action late when x == 3 { x := 0 }
+fair action idle when x == 2 { x := 2 }
 no deadlock
 """
 

@@ -94,9 +94,9 @@ def _list_optional_actions(job: Job, system: y.System) -> list[y.Action]:
     optional = []
     for action in system.actions:
         origin = action.origin
-        is_plain = origin.kind in (y.Kind.ACTION, y.Kind.REQUEST) and not origin.variants
+        is_plain = origin.kind is y.Kind.REQUEST and not origin.variants
         is_in_library = any(is_within(_name_action(action), instance) for instance in standard)
-        if is_plain and action.fairness is y.Fairness.NONE and not is_in_library:
+        if is_plain and not is_in_library:
             optional.append(action)
     return optional
 

@@ -370,9 +370,10 @@ def _action(scope: Scope, node: ast.Action, doc: str) -> y.Action:
         scope.action_parameters["", node.name.text] = params
         guard = roles.guard(scope, node.when, env)
         body = statements.block(scope, node.body, statements.Frame(env, statements.Style.STEP))
-    origin = y.Origin(y.Kind.ACTION, node.name.text).at(node.span)
     name = node.name.text
     fairness = y.Fairness(node.fairness)
+    kind = y.Kind.REQUEST if fairness is y.Fairness.NONE else y.Kind.ACTION
+    origin = y.Origin(kind, name).at(node.span)
     key = tuple(param.name for param in params)
     action = y.Action(name, params, (), guard, body, fairness, origin, doc, key)
     return action.at(node.name.span)

@@ -139,8 +139,8 @@ invariant rare { forall h in Holder: h.lease > 0 implies h.uses < 2 }""",
 var sent: set<Box> = Box
 var opened: set<Box>
 var answered: set<Box>
-action open(b in sent) { sent -= b; opened += b }
-action answer(b in opened) { opened -= b; answered += b }
+fair action open(b in sent) { sent -= b; opened += b }
+fair action answer(b in opened) { opened -= b; answered += b }
 invariant unfinished { count(answered) < 3 }
 quiescent finished { answered == Box }""",
         "partial_order symmetry",

@@ -29,30 +29,32 @@ CASES = {
     "regions apart": """
         action put(v in Amount) when n == 0 and (v < -1 or v > 1) { n := 1; x := v }""",
     "partial rest": """
-        action put(v in Amount) when n == 0 { n := 1; x := v }
-        action lower(v in Amount) when n == 1 and v < x { x := v }
+        fair action put(v in Amount) when n == 0 { n := 1; x := v }
+        fair action lower(v in Amount) when n == 1 and v < x { x := v }
         quiescent not_least { x != -4 }
         quiescent least { x == -4 }""",
     "steps that change nothing": """
-        action put(v in Amount) when n == 0 { n := 1; x := v }
-        action copy when n == 1 { y := x }
+        fair action put(v in Amount) when n == 0 { n := 1; x := v }
+        fair action copy when n == 1 { y := x }
         quiescent differ { x != y }""",
     "hidden choices at rest": """
-        action put(v in Amount) when n == 0 { n := 1; x := v }
-        action halve(v in Amount) when n == 1 and 2 * v == x { n := 2 }
+        fair action put(v in Amount) when n == 0 { n := 1; x := v }
+        fair action halve(v in Amount) when n == 1 and 2 * v == x { n := 2 }
         quiescent halved { n == 2 }
         quiescent odd { n == 2 or x mod 2 == 1 }
         quiescent not_two { n == 2 or x != 2 }""",
     "own choices at rest": """
-        action put(v in Amount) when n == 0 { n := 1; x := v }
-        action above(v in -4..2) when n == 1 and 2 * v > x and 3 * v != x + 4 and 3 * v <= x + 6 { n := 2 }
+        fair action put(v in Amount) when n == 0 { n := 1; x := v }
+        fair action above(v in -4..2) when n == 1 and 2 * v > x and 3 * v != x + 4 and 3 * v <= x + 6 {
+          n := 2
+        }
         quiescent zero_moves { n == 2 or x != 0 }
         quiescent one_moves { n == 2 or x != 1 }
         quiescent two_stays { n == 2 or x != 2 }
         quiescent only_high { n == 2 or x >= 2 }""",
     "products at rest": """
-        action put(v in Amount) when n == 0 { n := 1; x := v }
-        action root(v in Amount) when n == 1 and v * v == x { n := 2 }
+        fair action put(v in Amount) when n == 0 { n := 1; x := v }
+        fair action root(v in Amount) when n == 1 and v * v == x { n := 2 }
         quiescent squares_move { n == 2 or not (x in {0, 1, 4}) }
         quiescent two_stays { n == 2 or x != 2 }""",
     "hidden factors": """

@@ -21,6 +21,7 @@ from dsmc.checker.checkpoints.corrections.detectors import (
     lost_paths,
     missed_steps,
     overflows,
+    plain_actions,
     spellings,
     unseen_events,
 )
@@ -590,6 +591,12 @@ CORRECTIONS: tuple[Correction, ...] = (
         "unjudged-way-out",
         "`never stuck` counted rows that an observer could not judge as a way out",
         affected_guarantees.judges_rows_before_rest,
+        is_in_system=False,
+    ),
+    Correction(
+        "plain-action-as-work",
+        "a plain top-level `action` counted as work",
+        plain_actions.may_rest_earlier,
         is_in_system=False,
     ),
     Correction(

@@ -7,6 +7,8 @@ import re
 from collections.abc import Collection, Iterator, Mapping
 from pathlib import Path
 
+from dsmc.backends.c.codegen.generate import generate
+from dsmc.checker.checkpoints.format3.actions import restore_kinds
 from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.checker.checkpoints.format3.results import (
     describe_as_released,
@@ -119,7 +121,11 @@ class Format3Work:
                 for writer, release in WRITERS.items()
                 if not list_corrections(release, scopes, system)
             ]
-        return has_states_of(folder, manifest, searched.code, observers)
+
+        code = searched.code
+        if (released := restore_kinds(own)) is not own:
+            code = generate(released, searched.layout, searched.symmetric, for_format3=True)
+        return has_states_of(folder, manifest, code, observers)
 
     def locate(
         self, system: y.System, query: Query, request: Attempt | Hunt, part: Reduced | None
@@ -133,6 +139,7 @@ class Format3Work:
             query.question.probes,
         )
         claims = part and (describe_as_released(part), part.names, part.proves, part.shortest)
+        released = restore_kinds(system)
         by_key = {path.stem: path for path in self.results}
         is_ordered = any("partial_order" in one.switches for one in self.results.values())
         for writer, release in WRITERS.items():
@@ -143,7 +150,7 @@ class Format3Work:
                 requests += list_ordered_requests(request, part, system)
             for asked, claim in requests:
                 rest = write_as((asked, question, claim), release)
-                key = hash_text(f"{writer} {self._write(system, release)} {rest}")
+                key = hash_text(f"{writer} {self._write(released, release)} {rest}")
                 if key in by_key:
                     yield by_key[key]
 

@@ -251,9 +251,9 @@ def write_amounts(rng, *, has_properties=False):
         update += "; $target := v" * (rng.random() < 0.4)
         template = rng.choice(
             (
-                f"action act{number}(v in {domain}) {{ {counts}{update}; $step }}",
-                f"action act{number}(v in {domain}) when $bool {{ {counts}{update} }}",
-                f"action act{number} {{ {counts}$target := $state; pick v in {domain}; {update} }}",
+                f"fair action act{number}(v in {domain}) {{ {counts}{update}; $step }}",
+                f"fair action act{number}(v in {domain}) when $bool {{ {counts}{update} }}",
+                f"fair action act{number} {{ {counts}$target := $state; pick v in {domain}; {update} }}",
             )
         )
         text += inside.expand(template) + "\n"
@@ -345,8 +345,8 @@ def write_timed_amounts(rng):
             f"deadline take(v in Amount where {test}) when not done {{ done := true; y := v }}",
             f"punctual process {{ sleep 1; pick v in $domain where {test}; done := true; y := v }}",
             f"punctual process {{ pick v in $domain; sleep 1; await {test}; done := true }}",
-            f"action take(v in $domain) when not done {{ require {test}; done := true; y := v }}",
-            f"action take {{ pick v in $domain; y := v; require {test}; done := true }}",
+            f"fair action take(v in $domain) when not done {{ require {test}; done := true; y := v }}",
+            f"fair action take {{ pick v in $domain; y := v; require {test}; done := true }}",
         )
     )
     domains = ("Amount", "Amount", "LOW..$state", "$state..HIGH", "$state + 1..$state")
@@ -355,7 +355,7 @@ def write_timed_amounts(rng):
   timer day: 0..2 = 2
   {step}
 }}
-action prepare(v in Amount) when cap == none and {other} {{ cap := some(v); log += v; flag := v > x }}
+fair action prepare(v in Amount) when cap == none and {other} {{ cap := some(v); log += v; flag := v > x }}
 invariant in_time {{ Till.1.day > 0 or Till.1.done or $state $compare $constant }}
 """
     if "action take" in step:
@@ -385,15 +385,19 @@ _DIFFERENCES = {
         "for e in due { if e $compare $state { z := e } }",
     ),
     "action": (
-        *("action NAME when $bool { $update }", "action NAME when $bool { $update; $update }") * 2,
-        *("action NAME(v in Amount) when v $compare $state { $state := v }",) * 2,
-        "action NAME(v in $state..$state) { $state := v; $update }",
-        "action NAME(v in 0..HIGH - LOW) when x + v <= HIGH { x += v }",
-        "action NAME(v in 1..HIGH - LOW) when v + y <= $state { y += v; $update }",
-        "action NAME(v in 1..HIGH - LOW) when x - v >= $state { x -= v }",
-        "action NAME(v in 1..HIGH - LOW) when x == LOW or v <= x - LOW"
+        *(
+            "fair action NAME when $bool { $update }",
+            "fair action NAME when $bool { $update; $update }",
+        )
+        * 2,
+        *("fair action NAME(v in Amount) when v $compare $state { $state := v }",) * 2,
+        "fair action NAME(v in $state..$state) { $state := v; $update }",
+        "fair action NAME(v in 0..HIGH - LOW) when x + v <= HIGH { x += v }",
+        "fair action NAME(v in 1..HIGH - LOW) when v + y <= $state { y += v; $update }",
+        "fair action NAME(v in 1..HIGH - LOW) when x - v >= $state { x -= v }",
+        "fair action NAME(v in 1..HIGH - LOW) when x == LOW or v <= x - LOW"
         " { x := max(LOW, x - v); y := max(LOW, y - v) }",
-        "action NAME(v in 1..HIGH - LOW) when $bool"
+        "fair action NAME(v in 1..HIGH - LOW) when $bool"
         " { x := max(LOW, x - v); y := max(LOW, y - v); z := max(LOW, z - v) }",
     ),
     "claim": ("$bool or $bool", "$bool or $bool or $bool"),
@@ -455,8 +459,8 @@ type Word = FIRST..LAST
 var steps: 0..2 = 0
 var a: Word = {rng.choice(("FIRST", "LAST", "1"))}
 var b: Word = {rng.choice(("LAST - 1", "LAST div 2 + 1"))}
-action mix(v in 0..2) when steps < 2 {{ steps += 1; $update }}
-action flip(v in Amount) when steps < 2 and v != 0 {{ steps += 1; $update }}
+fair action mix(v in 0..2) when steps < 2 {{ steps += 1; $update }}
+fair action flip(v in Amount) when steps < 2 and v != 0 {{ steps += 1; $update }}
 """
     return _write_head(rng, "words", 4) + writer.expand(text, 9) + _write_properties(rng, writer)
 

@@ -33,7 +33,7 @@ def write_letters(rng):
             body = f"if {rng.choice(tests[:-1])} {{ {body} }}{other}"
         taken = "letters -= letter; " * (rng.random() < 0.85)
         guard = rng.choice((*tests, "true", "true"))
-        return f"action {name}(letter in letters) when {guard} {{ {taken}{body} }}"
+        return f"fair action {name}(letter in letters) when {guard} {{ {taken}{body} }}"
 
     first = rng.choice(("n == w", "w == 1", "w == 2 or n == 1"))
     return f"""spec letters
@@ -58,15 +58,15 @@ def write_latches(rng):
             "1 - place[w] mod 2",
         )
     )
-    release = "action unlatch(w in 1..3) when place[w] == 0 { latched -= w }"
+    release = "fair action unlatch(w in 1..3) when place[w] == 0 { latched -= w }"
     return f"""spec latches
 var place: map<1..3, 0..2> = [w: 0 for w in 1..3]
 var latched: set<1..3> = {{}}
 var spare: bool = false
-action turn(w in 1..3) when {guard} {{ place[w] := {value} }}
-action latch(w in 1..3) when place[w] == {rng.choice("12")} and w not in latched {{ latched += w }}
+fair action turn(w in 1..3) when {guard} {{ place[w] := {value} }}
+fair action latch(w in 1..3) when place[w] == {rng.choice("12")} and w not in latched {{ latched += w }}
 {release * (rng.random() < 0.15)}
-action idle(b in bool) when {rng.choice(("true", "not spare", "1 in latched"))} {{ spare := b }}
+fair action idle(b in bool) when {rng.choice(("true", "not spare", "1 in latched"))} {{ spare := b }}
 """
 
 
@@ -87,8 +87,8 @@ var holder: 0..2 = 0
 var busy: bool = false
 var entries: 0..3 = 0
 var waiting: 0..2 = 0
-action enter(p in 1..2) when holder == 0 {{ holder := p; busy := true; {rng.choice(counts)} }}
-action leave when holder != 0 {{ holder := 0; busy := false }}
-action arrive when waiting < 2 {{ waiting += 1 }}
-action drain when {drain} {{ waiting -= 1 }}
+fair action enter(p in 1..2) when holder == 0 {{ holder := p; busy := true; {rng.choice(counts)} }}
+fair action leave when holder != 0 {{ holder := 0; busy := false }}
+fair action arrive when waiting < 2 {{ waiting += 1 }}
+fair action drain when {drain} {{ waiting -= 1 }}
 """
