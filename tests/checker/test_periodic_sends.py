@@ -147,9 +147,9 @@ def test_coverage_is_sought_beyond_the_growth(check_late):
 
 
 @pytest.mark.parametrize("sends", [ONE, TWO])
-def test_a_late_witness_ends_the_search_for_range_errors(check_late, sends):
-    report = check_late("reachable over { Store.count == 1 }", sends=sends)
-    assert words(report) == {"over": "reachable"}
+def test_a_late_expected_violation_ends_the_search_for_range_errors(check_late, sends):
+    rest = "invariant under { Store.count != 1 }\nmodel m { expect under violated }"
+    assert words(check_late(rest, sends=sends)) == {"under": "violated"}
 
 
 @pytest.mark.not_in_ci(but=["send Renew to Store; send Beat to Store"])

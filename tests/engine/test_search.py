@@ -440,10 +440,10 @@ def _without_times(text: str) -> str:
 
 
 def test_stops_when_all_is_decided(spec: Callable[[str], Path]) -> None:
-    """Without `--all` the search ends with the last witness."""
+    """Without `--all` the search ends with the last witness that is selected."""
     text = ODOMETER.replace("invariant in_range", "# invariant").replace("reachable all_9", "# ")
     (job,) = load(spec(text))
-    report = check(job, Options())
+    report = check(job, Options(properties=("some_3",)))
     assert words(report) == {"some_3": "reachable"}
     assert not report.statistics.complete
     assert report.surprises == ()
@@ -461,7 +461,7 @@ reachable one { a == 1 }
     ("properties", "model", "is_sought"),
     [
         ("", "expect all hold", True),
-        ("", "expect one reachable", False),
+        ("", "expect one reachable", True),
         ("invariant small { a < 2 }", "expect small violated", False),
         ("invariant small { a < 2 }", "expect small violated; expect no_range_error holds", True),
     ],
