@@ -396,7 +396,7 @@ invariant fine { not A.is_done }
 )
 def test_a_partition_must_be_in_the_way_of_a_message(spec, kind, receiver, faults, idle):
     (job,) = load(spec(f"{TALKERS % (kind, receiver)}faults {{ {faults} }}"))
-    found = check(job, Options(handler_coverage=False)).warnings
+    found = check(job, Options()).warnings
     assert [warning.code for warning in found].count("D816") == idle
 
 
@@ -418,5 +418,5 @@ def test_a_partition_can_cut_off_a_byzantine_node(spec):
     invariant fine { B.up }
     faults { byzantine A at most 1; partition at most 1 }"""
     (job,) = load(spec(text))
-    found = check(job, Options(handler_coverage=False)).warnings
+    found = check(job, Options()).warnings
     assert "D816" not in [warning.code for warning in found]
