@@ -91,6 +91,7 @@ def test_any_thread_of_a_node_may_end_its_saga(explain):
         "eventually answered { forall c in Client: not c.waiting }",
         "ltl answered { forall c in Client: eventually not c.waiting }",
         "ltl answered { (eventually Client.1.waiting) implies (eventually not Client.1.waiting) }",
+        "ltl answered { (false until Client.1.amount == 0) implies (eventually Client.1.amount == 0) }",
         "ltl answered { not (always Client.1.waiting) }",
         "ltl answered { Client.2.waiting until not Client.1.waiting }",
     ],
@@ -113,6 +114,13 @@ def test_one_initial_state_among_a_billion_exercises_a_goal(explain, bound, is_v
     start = "start { pick n in 0..1000000000; amount := n }"
     goal = f"reachable small {{ Client.1.amount <= {bound} }}"
     assert bool(explain(WAITING.replace("START", start) + goal)) == is_vacuous
+
+
+def test_a_deliberate_claim_about_the_start_is_not_vacuous(explain):
+    assert (
+        explain(WAITING.replace("START", "") + "ltl idle { false until not Client.1.waiting }")
+        == ""
+    )
 
 
 def test_a_formula_that_also_constrains_later_states_is_not_vacuous(explain):

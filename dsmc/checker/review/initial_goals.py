@@ -65,6 +65,10 @@ def _decide_by_first_state(formula: f.Formula, value: bool) -> x.Expr:
             sides = [_decide_by_first_state(side, value) for side in (left, right)]
             needs_both = isinstance(formula, f.Both) == value
             return x.conjunction(sides) if needs_both else disj(*sides)
+        case f.Until(waiting, goal) if not value:
+            return x.conjunction([_decide_by_first_state(side, False) for side in (waiting, goal)])
+        case f.Until(f.Now(x.FALSE), _):
+            return x.FALSE  # `false until p` is the way to make a claim about the start on purpose
         case f.Eventually(goal) | f.Until(_, goal):
             return _decide_by_first_state(goal, True) if value else x.FALSE
         case f.Always(operand):
