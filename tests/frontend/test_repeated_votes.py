@@ -17,6 +17,10 @@ TWICE = f"start {{ {SEND}; {SEND} }}"
 COUNT = "on 2 of M(_) { n += 1 }"
 
 
+def list_repeats(job):
+    return [suspect for suspect in list_unconfirmed_suspects(job) if suspect.warning.code == "D811"]
+
+
 @pytest.mark.not_in_ci(but=["loop", "restart"])
 @pytest.mark.parametrize(
     ("sender", "receiver", "faults"),
@@ -53,7 +57,7 @@ def test_no_warning_without_a_usable_repeat(spec, sender, receiver):
 
 
 @pytest.mark.parametrize(
-    ("process", "is_likely"),
+    ("process", "is_suspect"),
     [
         ("process { either { collect() } or { collect() } }", False),
         ("process { collect(); collect() }", True),
@@ -61,8 +65,71 @@ def test_no_warning_without_a_usable_repeat(spec, sender, receiver):
         ("process p[2] { either { collect() } or { collect() } }", True),
     ],
 )
-def test_quorums_in_exclusive_branches_do_not_follow_each_other(spec, process, is_likely):
+def test_quorums_in_exclusive_branches_do_not_follow_each_other(spec, process, is_suspect):
     receiver = f"{process}; proc collect() {{ receive 2 of M(_) {{ n += 1 }} }}"
     (job,) = load(spec(SPEC.format(TWICE, receiver, "")))
-    suspects = [one for one in list_unconfirmed_suspects(job) if one.warning.code == "D811"]
-    assert {suspect.likely for suspect in suspects} == {is_likely}
+    assert {suspect.likely for suspect in list_repeats(job)} == ({True} if is_suspect else set())
+
+
+ONCE = f"start {{ {SEND} }}"
+RECEIVE = "receive 2 of M(_) { n += 1 }"
+FIRST = "on 2 of M(_) when not done { done := true; n += 1 }; var done: bool"
+
+
+@pytest.mark.parametrize(
+    ("sender", "receiver", "faults"),
+    [
+        (ONCE, COUNT, "faults { restart B at most 1 }"),
+        (TWICE, f"process {{ {RECEIVE} }}", ""),
+        (ONCE, f"process {{ {RECEIVE} }}", "faults { lose; duplicate }"),
+        (ONCE, FIRST, "faults { duplicate }"),
+    ],
+    ids=["no repeat", "one quorum", "one quorum and duplicates", "one handler and duplicates"],
+)
+def test_the_code_rules_out_a_saved_repeat(spec, sender, receiver, faults):
+    (job,) = load(spec(SPEC.format(sender, receiver, faults)))
+    assert not list_repeats(job)
+
+
+@pytest.mark.parametrize(
+    ("receiver", "faults"),
+    [
+        (f"process {{ {RECEIVE}; {RECEIVE} }}", ""),
+        (f"process {{ loop {{ {RECEIVE} }} }}", ""),
+        (f"process {{ {RECEIVE} }}", "faults { restart B at most 1 }"),
+        (f"process {{ {RECEIVE}; receive {{ M(_) {{ n += 1 }} }} }}", ""),
+        (f"process {{ {RECEIVE} }}; on M(_) when n == 1 {{ n += 1 }}", ""),
+        (f"process {{ {RECEIVE} }}; {FIRST}", ""),
+        (f"action again {{ {RECEIVE} }}", ""),
+        (f"{FIRST}; action reopen {{ done := false }}", ""),
+        ("process { receive 2 of M(self.round) { n += 1 } }; action move { round := 1 }", ""),
+    ],
+    ids=[
+        "two quorums", "loop", "restart", "plain arm", "plain handler", "quorum handler", "action",
+        "reopened", "changing pattern",
+    ],
+)  # fmt: skip
+def test_a_repeat_stays_suspect(spec, receiver, faults):
+    (job,) = load(spec(SPEC.format(TWICE, receiver, faults)))
+    assert list_repeats(job)
+
+
+def test_a_register_that_writes_back_needs_no_search_for_repeats(spec):
+    text = """message Get
+        message Value
+        message Put
+        message Saved
+        role Replica[N] { on Get { reply Value }; on Put { reply Saved } }
+        role Reader[2] {
+          var has_begun: bool; var reads: 0..3
+          action read when not has_begun { has_begun := true; broadcast Get to Replica }
+          on SIZE of Value from Replica { broadcast Put to Replica }
+          on majority of Saved from Replica { reads += 1 }
+        }
+        const N = 4
+        quiescent done { Reader.1.has_begun implies Reader.1.reads > 0 }"""
+    (job,) = load(spec(text.replace("SIZE", "majority")))
+    assert not list_repeats(job)
+
+    (job,) = load(spec(text.replace("SIZE", "2")))  # four answers complete two such quorums
+    assert [suspect.warning.span.line for suspect in list_repeats(job)] == [10]

@@ -9,6 +9,9 @@ _RACE = "frontend/test_isolation_pitfalls.py::test_each_spelling_of_a_race_gets_
 _SPELLINGS = "frontend/test_pitfall_spellings.py::test_"
 _EXAMPLE = "frontend/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
 _DOUBTS = "checker/test_doubts.py::test_"
+_COUNTS = "frontend/test_run_counts.py::test_"
+_REPEATS = "frontend/test_repeated_votes.py::test_"
+_RUN_COUNTS = "frontend.pitfalls.run_counts"
 _DEPENDENCES = "frontend.pitfalls.dependences"
 _ISOLATION = "frontend.pitfalls.isolation"
 
@@ -102,6 +105,29 @@ FAULTS = {
     "doubts: a sample without the situation refutes it": Fault(
         f"{_DOUBTS}a_search_finds_what_the_sample_misses[D805]",
         Edit("checker.review.hazards.pitfalls", "if has_seen_all or ", "if True or "),
+    ),
+    "D811: a loop sends once": Fault(
+        f"{_COUNTS}a_bound_is_exact[loop]", Edit(_RUN_COUNTS, "elif any(inner):", "elif False:")
+    ),
+    "D811: the network copies nothing": Fault(
+        f"{_COUNTS}a_bound_is_exact[duplicate]",
+        Edit(_RUN_COUNTS, "if self._faults <= _KEEPING_MESSAGES:", "if True:"),
+    ),
+    "D811: a flag is never reset": Fault(
+        f"{_COUNTS}a_bound_is_exact[flag that is reset]",
+        Edit(_RUN_COUNTS, "if all(_falsifies(", "if any(_falsifies("),
+    ),
+    "D811: a restart keeps a flag": Fault(
+        f"{_COUNTS}a_bound_is_exact[flag and restart]",
+        Edit(_RUN_COUNTS, "if role in self._restarting or not", "if not"),
+    ),
+    "D811: a quorum survives a restart": Fault(
+        f"{_REPEATS}a_repeat_stays_suspect[restart]",
+        Edit("frontend.pitfalls.saved_repeats", "code.role in list_restarting(program) or ", ""),
+    ),
+    "D811: two quorums are one": Fault(
+        f"{_REPEATS}a_repeat_stays_suspect[two quorums]",
+        Edit("frontend.pitfalls.saved_repeats", "kind, counts) > 1", "kind, counts) > 2"),
     ),
     "D806: a mutable local is constant": Fault(
         f"{_SPELLINGS}two_sends_on_one_path_of_start",

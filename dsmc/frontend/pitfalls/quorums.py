@@ -4,8 +4,8 @@ Example: with both `on 2 of Vote` and `on 3 of Vote`, each vote goes to only one
 never complete both. A property that forbids the second outcome then holds for the wrong reason.
 
 Competing handlers, a majority of the wrong set and repeated votes are suspected whenever the types allow
-them, and a search confirms that the situation occurs. `check_self` needs no search: it warns only if no
-statement could send the missing message.
+them, and a search confirms that the situation occurs. The code may rule out repeats (`saved_repeats.py`).
+`check_self` needs no search: it warns only if no statement could send the missing message.
 """
 
 from __future__ import annotations
@@ -22,6 +22,8 @@ from dsmc.frontend.lower.patterns import accepts, wildcard
 from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.liveness import checks_progress, is_about_progress
+from dsmc.frontend.pitfalls.run_counts import RunCounts
+from dsmc.frontend.pitfalls.saved_repeats import may_save_repeat
 from dsmc.frontend.pitfalls.suspect import Competition, Condition, Repeat, Suspect
 from dsmc.frontend.pitfalls.traffic import advances, estimate_runs, list_arms, list_receives
 from dsmc.frontend.pitfalls.values import may_hold
@@ -208,9 +210,12 @@ def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterato
     if not checks_progress(program):
         return
     restarts = code.role in list_restarting(program)
+    counts = RunCounts(program)
     for quorum in _list_quorums(code):
         pattern = quorum.pattern
         if program.message(pattern.kind).discards_repeats:
+            continue
+        if not may_save_repeat(program, code, quorum, counts):
             continue
         if quorum.when != x.TRUE or may_hold(apply(Op.GT, quorum.count, x.number(1))):
             warning = Diagnostic(
