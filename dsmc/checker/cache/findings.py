@@ -117,7 +117,13 @@ def _statistics_data(statistics: Statistics) -> dict[str, Any]:
 
 
 def _statistics(
-    engine: Any, stopped: Any, reductions: Any, applied: Any, brief: Any = (), **plain: Any
+    engine: Any,
+    stopped: Any,
+    reductions: Any,
+    applied: Any,
+    brief: Any = (),
+    false_alarms: Any = (),
+    **plain: Any,
 ) -> Statistics:
     return Statistics(
         **plain,
@@ -125,6 +131,7 @@ def _statistics(
         engine=Engine(*engine),
         reductions=ReductionList(reductions, brief),
         applied=tuple(applied),
+        false_alarms=tuple(false_alarms),
     )
 
 
