@@ -3,6 +3,9 @@
 import pytest
 
 import dsmc
+from dsmc.checker import api
+from dsmc.checker.run.runner import Runner
+from dsmc.frontend.static_warnings import list_unconfirmed_suspects
 from tests.support.specs.transactions import UNDECIDED_VOTER
 
 RELIABLE = UNDECIDED_VOTER.replace("lose at most 1", "")
@@ -98,3 +101,75 @@ def test_a_property_may_have_the_name_of_a_part_of_a_reading(run, text, name):
 def test_a_model_cannot_name_a_part_of_a_shared_reading(run):
     with pytest.raises(dsmc.SpecError, match="D407"):
         run(SAGA + "model m { expect all_or_compensated_at_rest holds }")
+
+
+#: The two loops have one safe form.
+LOOPS = """history b: broadcast<1..2>
+role Site {{
+  var first: 1..2 = 1
+  var second: 1..2 = 1
+  var ticks: 0..50 = 0
+  action tick when first == 1 and second == 2 and ticks < 50 {{ ticks += 1 }}
+  process {{
+    atomic {{ for n in {{1, 2}} {{ first := n }} }}
+    atomic {{ for n in {{1, 2}} {{ second := n }} }}
+    b.send(1); b.send(2)
+    {deliveries}
+  }}
+}}
+guarantee fifo_order(b)
+guarantee no_creation(b)
+"""
+IN_ORDER = "b.deliver(1); b.deliver(2)"
+
+
+@pytest.fixture
+def searches(monkeypatch):
+    """The label and the number of states of each search for a doubt or a reading."""
+    found = []
+    decide = Runner.decide
+
+    def record(runner, machine, query, label="", *rest):
+        outcome = decide(runner, machine, query, label, *rest)
+        if label.startswith(("warnings", "stricter readings")):
+            found.append((label, outcome.statistics.states))
+        return outcome
+
+    monkeypatch.setattr(Runner, "decide", record)
+    return found
+
+
+@pytest.mark.parametrize(
+    ("deliveries", "count", "is_doubted"),
+    [
+        (IN_ORDER, 1, False),
+        ("b.deliver(3 - first); b.deliver(first)", 1, True),
+        (IN_ORDER + "; if first == 1 { b.deliver(2) }", 2, True),
+    ],
+    ids=["harmless", "guarantee violated", "reading violated"],
+)
+def test_a_safe_form_is_searched_with_its_readings(spec, searches, deliveries, count, is_doubted):
+    report = api.check(*dsmc.load(spec(LOOPS.format(deliveries=deliveries))), ends_early=True)
+    assert list_words(report.readings) == [("no_duplication", "holds")]
+    assert [warning.code for warning in report.warnings] == (["D881"] * 2 if is_doubted else [])
+    assert [label for label, _ in searches] == ["warnings"] * count
+
+    _, states = searches[0]
+    assert (states < 100) == is_doubted, "a violation must end the search"
+
+
+def test_the_places_of_a_partial_write_have_one_search(spec, searches):
+    writes = (f"atomic {{ tx.write({key}, 1); staged[{key}] := 1 }}" for key in (1, 2, 3))
+    text = f"""history tx: transactions<1..3, 0..1> = 0
+    role Store {{
+      stable staged: map<1..3, 0..1>
+      stable rows: map<1..3, 0..1>
+      process {{ tx.begin; {"; ".join(writes)}; atomic {{ rows := staged; tx.commit }} }}
+      on restart {{ tx.recover(rows) }}
+    }}
+    faults {{ restart Store at most 1 }}
+    guarantee atomicity(tx)"""
+    (job,) = dsmc.load(spec(text))
+    assert [one.warning.code for one in list_unconfirmed_suspects(job)] == ["D865"] * 2
+    assert not api.check(job, ends_early=True).warnings
+    assert [label for label, _ in searches].count("warnings") == 1

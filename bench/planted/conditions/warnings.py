@@ -106,6 +106,10 @@ FAULTS = {
         f"{_DOUBTS}a_search_finds_what_the_sample_misses[D805]",
         Edit("checker.review.hazards.pitfalls", "if has_seen_all or ", "if True or "),
     ),
+    "doubts: a safe form forgets its violated reading": Fault(
+        "checker/test_shared_readings.py::test_a_safe_form_is_searched_with_its_readings",
+        Edit("checker.review.hazards.searches", "if is_violated or all(", "if True or all("),
+    ),
     "D811: a loop sends once": Fault(
         f"{_COUNTS}a_bound_is_exact[loop]", Edit(_RUN_COUNTS, "elif any(inner):", "elif False:")
     ),
