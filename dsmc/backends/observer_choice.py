@@ -34,6 +34,7 @@ from dsmc.ir.history import (
     History,
     Promise,
 )
+from dsmc.ir.names import is_own
 from dsmc.ir.system import Observer
 
 if TYPE_CHECKING:
@@ -77,7 +78,15 @@ def _observe_broadcast(observer: Observer) -> Remembers:
     is_global = GLOBAL in promise.words
     workers = observer.history.map_workers()
     pools: dict[Value, Value] = {Name(node): Name(pool) for node, pool in workers.items()}
-    whole = Broadcast(promise.guarantee, _list_members(observer), is_global=is_global, pools=pools)
+    # The states of a stated guarantee are counted and saved. One that only refutes a doubt should be cheap.
+    is_refutation = promise.guarantee == "no_creation" and is_own(promise.property)
+    whole = Broadcast(
+        promise.guarantee,
+        _list_members(observer),
+        is_global=is_global,
+        pools=pools,
+        keeps_deliveries=not is_refutation,
+    )
     return PerKey(whole) if PER_KEY in promise.words else whole
 
 

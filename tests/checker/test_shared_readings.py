@@ -173,3 +173,25 @@ def test_the_places_of_a_partial_write_have_one_search(spec, searches):
     assert [one.warning.code for one in list_unconfirmed_suspects(job)] == ["D865"] * 2
     assert not api.check(job, ends_early=True).warnings
     assert [label for label, _ in searches].count("warnings") == 1
+
+
+@pytest.mark.parametrize(
+    ("sending", "codes", "count"),
+    [
+        ("b.send(n); send Line(n) to Reader", [], 0),
+        ("send Line(n) to Reader; b.send(n)", ["D887"], 1),
+        ("if n == 1 { b.send(n) }; send Line(n) to Reader", [], 1),
+    ],
+    ids=["in order", "late", "never sent"],
+)
+def test_the_main_search_refutes_a_late_send(spec, searches, sending, codes, count):
+    text = f"""history b: broadcast<1..2>
+    message Line(n: 1..2) synchronous
+    role Writer {{ on start {{ for n in 1..2 {{ {sending} }} }} }}
+    role Reader {{ on Line(n) {{ b.deliver(n) }} }}
+    guarantee fifo_order(b)"""
+    report = api.check(*dsmc.load(spec(text)), ends_early=True)
+    assert list_words(report.results) == [("fifo_order", "holds")]
+    assert [warning.code for warning in report.warnings] == codes
+    assert [label for label, _ in searches] == ["warnings"] * count
+    assert "no creation" not in str(report)

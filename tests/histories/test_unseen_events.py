@@ -545,14 +545,16 @@ def test_an_event_that_survives_a_rollback_gets_a_warning(check, code, faults, c
         ),
     ],
 )
-def test_a_delivery_before_its_send_gets_a_warning(check, network, sender, codes):
-    report = check(f"""
+@pytest.mark.parametrize("shares_search", [False, True])
+def test_a_delivery_before_its_send_gets_a_warning(spec, network, sender, codes, shares_search):
+    text = f"""
         history b: broadcast<1..2>
         message M(n: 1..2) {network}
         var arrived: bool = false
         role S {{ {sender} }}
         role R {{ on M(n) {{ b.deliver(n); arrived := true }} }}
         guarantee fifo_order(b)
-    """)
+    """
+    report = api.check(*api.load(spec(text)), ends_early=shares_search)
     assert report.result("fifo_order").word == "holds"
     assert list_codes(report) == codes

@@ -110,6 +110,14 @@ FAULTS = {
         "checker/test_shared_readings.py::test_a_safe_form_is_searched_with_its_readings",
         Edit("checker.review.hazards.searches", "if is_violated or all(", "if True or all("),
     ),
+    "D887: a guarantee that shares the search holds": Fault(
+        "checker/test_shared_readings.py::test_the_main_search_refutes_a_late_send",
+        Edit(
+            "checker.review.hazards.pitfalls",
+            "if witness.refuted_by in searches.proved:",
+            "if witness.refuted_by:",
+        ),
+    ),
     "D811: a loop sends once": Fault(
         f"{_COUNTS}a_bound_is_exact[loop]", Edit(_RUN_COUNTS, "elif any(inner):", "elif False:")
     ),
