@@ -260,6 +260,10 @@ CORRECTED = {
     "0.13.0: no crash precedes a last statement without an effect": Fault(
         f"{_PLAIN}[trailing_test]", Skip("frontend.lower.faults.cuts", "Cutter._reaches_effect")
     ),
+    "0.14.0: no crash follows a jump past a statement without an effect": Fault(
+        f"{_PLAIN}[skipped_catch]",
+        Edit("frontend.lower.faults.cuts", " or name in self._left_after_effect", ""),
+    ),
     "0.13.0: the rest of an interrupted step gets no reply": Fault(
         f"{_PLAIN}[granted_call]",
         Skip("frontend.lower.faults.tried", "Tried._needs_handlers", "False"),

@@ -200,6 +200,11 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_faults.may_miss_crash_point,
     ),
     Correction(
+        "jump-past-crash-point",
+        "a crash point was missing after a `try`, or after a jump out of an `atomic` block",
+        affected_faults.may_jump_past_crash_point,
+    ),
+    Correction(
         "staggered-outage",
         "no whole step could follow a step that an outage interrupted",
         affected_faults.has_staggered_outage,

@@ -48,6 +48,8 @@ def _write_hooks(rng):
 
 def write_crash_points(rng):
     """One node whose steps a crash interrupts, under properties of steps and strong fairness."""
+    if rng.random() < 0.3:
+        return write_nested_steps(rng)
     is_starved = rng.random() < 0.3
     properties = (
         "ltl served { (always eventually Worker.kept) implies (eventually Worker.done) }",
@@ -77,6 +79,53 @@ stable done: bool = false
 }}
 faults {{ {fault} }}
 {properties[0] if is_starved else rng.choice(properties)}
+"""
+
+
+def _write_nested_code(rng, calls=(), jumps=(), *, is_flat=False):
+    """Return one or two statements, which may have blocks, call procedures and jump."""
+
+    def write_block(*more_jumps):
+        return _write_nested_code(rng, calls, (*jumps, *more_jumps), is_flat=True)
+
+    statements = []
+    for _ in range(rng.choice((1, 2, 2))):
+        choices = ["count := min(count + 1, 7)"] * 3 + ["cached := not cached", "let _ = cached"]
+        choices += ["require count != 2 or cached", *calls, *calls]
+        for jump in jumps:
+            choices.append(f"if busy {{ {jump} }}")
+            choices.append(f"atomic {{ count := min(count + 1, 7); if busy {{ {jump} }} }}")
+        if not is_flat and rng.random() < 0.4:
+            choices = [
+                f"try {{ if busy {{ throw }}; {write_block('throw')} }} catch {{ {write_block()} }}",
+                f"if cached {{ {write_block()} }}",
+                f"for _ in 0..1 {{ {write_block()} }}",
+            ]
+        statements.append(rng.choice(choices))
+    return "; ".join(statements)
+
+
+def write_nested_steps(rng):
+    """A step whose effects lie in procedures, loops and `try` blocks. `count` shows where it has crashed."""
+    heads = ("action run when not done", "on start", "on Note", "on 2 of Note from Peer")
+    calls = ("inner()", "outer()")
+    hook = _maybe(rng, "on crash { noted := cached }", 0.2)
+    return f"""spec nested_steps
+message Note
+var noted: bool = false
+role Peer[2] {{ start {{ send Note to Worker.1 }}; on Note {{ skip }} }}
+role Worker {{
+stable count: 0..7 = 0
+stable done: bool = false
+stable busy: bool = {rng.choice(("false", "true"))}
+var cached: bool = false
+proc inner() {{ {_write_nested_code(rng, (), ("return",))} }}
+proc outer() {{ {_write_nested_code(rng, calls[:1], ("return",), is_flat=True)} }}
+{rng.choice(heads)} {{ {_write_nested_code(rng, calls)}; done := true }}
+{hook}
+}}
+faults {{ {rng.choice(("crash", "restart", "outage"))} Worker at most 1 }}
+invariant whole {{ Worker.done or Worker.count != {rng.choice("123")} }}
 """
 
 

@@ -25,6 +25,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.faults import LOSE_REPLY, STOPPING, TORN
 from dsmc.ir.features import list_features
+from dsmc.ir.flow import list_jumps_out
 from dsmc.ir.names import FIRST_ASKED, HEALS, KEEPS_LINKS
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Purpose, System, Temporal
@@ -74,6 +75,30 @@ def may_miss_crash_point(job: Job, system: System) -> bool:
         if any(map(_may_end_without_effect, list_nodes(job))):
             can_tell.add("Temporal")
     return has_fault(job, "crash", "restart", "outage") and bool(features & can_tell)
+
+
+def may_jump_past_crash_point(job: Job, _: System) -> bool:
+    """Return whether a step that a crash can interrupt has a `try`, or jumps out of an `atomic` block.
+
+    Up to 0.14.0, no crash point followed such a jump if the code that it skipped ended without an effect.
+    """
+    if not has_fault(job, "crash", "restart", "outage"):
+        return False
+    program = procs(unchosen(job))
+    faults = (fault for fault in program.faults if "between steps" not in fault.flags)
+    struck = {fault.role for fault in faults if fault.name in STOPPING}
+    bodies: list[s.Block] = []
+    for code in (code for code in program.codes if code.role in struck):
+        routines = (code.handlers, code.quorum_handlers, code.actions, code.on_restart)
+        bodies += (routine.body for group in routines for routine in group)
+    return any(_has_hidden_jump(statement) for body in bodies for statement in s.walk(body))
+
+
+def _has_hidden_jump(statement: s.Statement) -> bool:
+    """Is it a statement that may end in a jump, before which the node cannot crash?"""
+    if isinstance(statement, s.Atomic):
+        return bool(list_jumps_out(statement.body))
+    return isinstance(statement, s.Try)
 
 
 def may_reorder_broadcast(job: Job, _: System) -> bool:
