@@ -258,7 +258,8 @@ CORRECTED = {
         f"{_PLAIN}[session_hook]", Skip(_POINTS, "CrashPoints._can_advance")
     ),
     "0.13.0: no crash precedes a last statement without an effect": Fault(
-        f"{_PLAIN}[trailing_test]", Skip("frontend.lower.faults.cuts", "Cutter._reaches_effect")
+        f"{_PLAIN}[trailing_test]",
+        Edit("frontend.lower.faults.cuts", "not reaches_effect[position]", "False"),
     ),
     "0.14.0: no crash follows a jump past a statement without an effect": Fault(
         f"{_PLAIN}[skipped_catch]",
