@@ -11,6 +11,7 @@ def repeat(count, template, separator="\n"):
 
 
 ENUM = f"enum State {{ {repeat(256, 's#', ', ')} }}\nvar state: State = s255\n"
+CALLS = "\n".join(f"proc p{n + 1}() {{ if x == 3 {{ return }}; p{n}(); p{n}() }}" for n in range(5))
 SPECS = {
     "match value": f"{ENUM}action a {{ x := match state {{ {repeat(255, 's# => # mod 2')}\nelse => 2 }} }}",
     "match with choices": f"""{ENUM}action a {{
@@ -20,11 +21,14 @@ SPECS = {
     "parameters": f"action a({repeat(25, 'p# in x..x', ', ')}) {{ assert p24 == p0; x := 2 }}",
     "picks": f"var q: seq<0..2>\naction a when x == 0 {{ {repeat(25, 'pick p# in x..x; q += p#')}; x := 2 }}",
     "requirements": f"action a {{ {repeat(110, 'x := min(x, 1); require x != # + 2')}; x := 2 }}",
+    "calls": f"{CALLS}\nproc p0() {{ x := 2 }}\naction a {{ p5() }}",
     "alternatives": f"action a {{ {repeat(110, 'either { require x == 3 } or { x := # mod 2 }')}; x := 2 }}",
 }
 
 
-@pytest.mark.not_in_ci(but=["initial values-c", "match value-python", "parameters", "picks-python"])
+@pytest.mark.not_in_ci(
+    but=["calls-python", "initial values-c", "match value-python", "parameters", "picks-python"]
+)
 @pytest.mark.parametrize("way", ["python", "c", "symbolic"])
 @pytest.mark.parametrize("form", SPECS)
 def test_it_is_decided(spec, form, way):

@@ -84,7 +84,7 @@ class Statements(Assignments):
         then()
 
     def _branching_off(self, statement: s.Statement, rest: s.Block, then: Then) -> None:
-        self._branching(statement, lambda: self.block(rest, then), len(rest))
+        self._branching(statement, lambda: self.block(rest, then), _measure(rest))
 
     def _straight(self, block: s.Block) -> None:
         for statement in block:
@@ -357,6 +357,14 @@ def _plain(statement: s.Statement) -> bool:
             return all(map(_plain, statement.body))
         case _:
             return True
+
+
+def _measure(block: s.Block) -> int:
+    """Return the length of a block, with the parts of each statement that branches.
+
+    A single call of a procedure may hide many branches, and copies of those would multiply.
+    """
+    return sum(1 if _plain(statement) else len(list(s.walk((statement,)))) for statement in block)
 
 
 def _conditions(statement: s.If) -> Iterator[x.Expr]:
