@@ -157,3 +157,11 @@ FAULTS["crash points: no jump skips an effect"] = Fault(
     f"{_POINTS}a_crash_point_stays_if_no_effect_must_follow[atomic]",
     Edit("frontend.lower.faults.cuts", "not _list_left_scopes(statement) <= ahead.scopes", "False"),
 )
+FAULTS["crash points: no crash code counts votes"] = Fault(
+    f"{_POINTS}a_tried_step_restores_the_votes_that_its_crash_code_can_count",
+    Edit(
+        "frontend.lower.faults.crash_points",
+        "if list_synchronous_sends(self._hooks, self._program):",
+        "if False:",
+    ),
+)
