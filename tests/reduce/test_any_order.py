@@ -47,6 +47,12 @@ role S[3] {{ var got: bool; on M {{ got := true }} }}
 role C {{ {} {{ for p in S {{ send M to p }} }} }}
 faults {{ crash C }}
 """
+#: A crash can precede the `require`, so the rest of the step is tried.
+TRIED = """message M; var open: bool = true; action close { open := false }
+role S[3] { var got: bool; on M { got := true } }
+role C { stable began: bool; on start { began := true; require open; for p in S { send M to p } } }
+faults { crash C }
+"""
 KEPT = {
     "antecedent": LOGS
     + "invariant i { forall p in S: forall n in 0..p.log.len - 1: (p.log[n] implies p.log.last) }",
@@ -66,6 +72,9 @@ KEPT = {
         role B { var got: set<S>; on M(k) { got += k } }
         invariant i { forall k in B.1.got: k in A.1.due }""",
     "crash": SENDS.format("on start") + "quiescent q { forall p, r in S: p.got == r.got }",
+    "first loop": SENDS.format("on start").replace("crash C", "restart C at most 1")
+    + "quiescent q { forall p, r in S: p.got == r.got }",
+    "tried": TRIED + "quiescent q { forall p, r in S: p.got == r.got }",
     "process": SENDS.format("process") + "eventually e { forall p in S: (p.got or not C.1.up) }",
     "lasso": SENDS.format("process") + "eventually e { forall p, r in S: p.got and r.got }",
 }
@@ -86,6 +95,7 @@ ORDERED = {
     "lock order": """symbols S[2]; var held: set<S>
         role T[2] { process { for k in S { atomic { await k not in held; held += k } }; held := {} } }""",
     "prefix": SENDS.format("on start") + "quiescent q { forall p in S: (p.got implies S.1.got) }",
+    "tried prefix": TRIED + "quiescent q { forall p in S: (p.got implies S.1.got) }",
     "liveness": SENDS.format("process") + "l: (exists p in S: p.got) leads to S.1.got",
     "choose": """symbols S[3]; var seen: set<S>
         action a { seen += choose k in S: true }
@@ -191,6 +201,7 @@ def draw(seed):
             "either { send M(true) to p } or { sent += p }",
             "var v = p in sent; sent += p; send M(v) to p",
             "for r in {p} { send M(true) to r }",
+            "sent += p; require p not in got; send M(true) to p",
         ]
     )
     return f"""message M(v: bool); message R(v: bool)
@@ -216,6 +227,8 @@ def test_random_specs(spec, seed):
     compare(spec(draw(seed)))
 
 
-@pytest.mark.parametrize("name", ["partial map", "crash", "process", "queue"])
+@pytest.mark.parametrize(
+    "name", ["partial map", "crash", "first loop", "tried", "process", "queue"]
+)
 def test_permutations_are_automorphisms(name):
     assert assert_symmetric(relax_order(system_of(KEPT[name]), choices=True), 1_000) == 1

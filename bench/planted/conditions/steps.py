@@ -240,6 +240,10 @@ FAULTS = {
         f"{_NEAR_MISS}relaxed_orders[early return]",
         Edit("reduce.symmetry.any_order", "list_jumps_out(branch)", "branch[-1:]"),
     ),
+    "any order: nothing is tried after a crash": Fault(
+        f"{_NEAR_MISS}relaxed_orders[tried rest]",
+        Edit("reduce.symmetry.any_order", '*repeat("after", remaining),', ""),
+    ),
     "symmetry: no observer holds a name": Fault(
         "reduce/test_symmetry.py::test_lowering_keeps_symmetry[primary]",
         Skip("reduce.symmetry.observed", "find_observed", "frozenset()"),

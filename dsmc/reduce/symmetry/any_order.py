@@ -12,10 +12,12 @@ quantifiers that no longer stop early, and none may go unnoticed:
 2. A state in which a goal has become undefined is reported (`_may_become_undefined`).
 
 A loop that a crash interrupts must also keep every path through an iteration that finishes (`_always_exits`).
+In a step whose rest is tried after the crash, at most one iteration may stop (`_find_stop_flag`).
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from math import factorial, log2, prod
 
 from dsmc.base.frozen import replace
@@ -27,11 +29,12 @@ from dsmc.ir.build import apply
 from dsmc.ir.expr import is_first_of
 from dsmc.ir.flow import list_jumps_out
 from dsmc.ir.fresh import rename_locals
-from dsmc.ir.names import own
+from dsmc.ir.names import name_trial_flag, own
 from dsmc.ir.ops import Op
+from dsmc.ir.simplify import simplify_block
 from dsmc.ir.system import map_action, map_property
 from dsmc.ir.total import total
-from dsmc.ir.traversal import map_blocks
+from dsmc.ir.traversal import list_assignments, map_blocks
 from dsmc.reduce.symmetry.permute import Named, names_in
 
 #: An interrupted loop tries every subset of its domain, so a larger one keeps its order.
@@ -149,44 +152,81 @@ class _Rewriter:
         """Rewrite a loop that a crash may interrupt, so that any of its iterations may precede the crash.
 
         The result either finishes the loop, or finishes a subset of the iterations and crashes in another.
+        If the step is tried, the crash only sets a flag, and the remaining iterations follow it.
         """
         inner_labels = {inner.name for inner in s.walk(loop.body) if isinstance(inner, s.Scoped)}
-        uninterrupted = replace(loop, body=_drop_exits(loop.body, inner_labels))
-        # If no exit was dropped, no crash happens inside this loop.
-        if uninterrupted == loop:
+        has_stopped = self._find_stop_flag(loop)
+        if has_stopped is None:
+            body = _drop_branches(loop.body, lambda branch: _always_exits(branch, inner_labels))
+        else:
+            body = _drop_branches(loop.body, lambda branch: _is_stop(branch, has_stopped))
+        # If no branch was dropped, no crash happens inside this loop.
+        if body == loop.body:
             return loop
+        # A test that only guarded a crash point would seem to make the iterations depend on each other.
+        uninterrupted = replace(loop, body=simplify_block(body))
 
-        finished = x.Local(own(f"before.{loop.name}"), loop.domain.type)
-        subsets = apply(Op.SUBSETS, loop.domain, type=t.Set(finished.type)).at(loop.span)
-        unfinished = apply(Op.MINUS, loop.domain, finished, type=finished.type)
-        loop_over_finished = replace(uninterrupted, domain=finished)
-        crash_midway = (
-            # With the picks in this order the prefixes come first, so that traces tend to replay.
-            s.Pick(finished.name, finished.type, subsets, x.TRUE),
+        def repeat(label: str, domain: x.Expr) -> s.Block:
+            copy = replace(uninterrupted, domain=domain)
+            return rename_locals((copy,), own(f".{label}.{loop.name}"))
+
+        sets = loop.domain.type
+        finished = x.Local(own(f"before.{loop.name}"), sets)
+        subsets = apply(Op.SUBSETS, loop.domain, type=t.Set(sets)).at(loop.span)
+        unfinished = apply(Op.MINUS, loop.domain, finished, type=sets)
+        # With the picks in this order the prefixes come first, so that traces tend to replay.
+        picks = (
+            s.Pick(finished.name, sets, subsets, x.TRUE),
             s.Pick(loop.name, loop.type, unfinished, x.TRUE),
-            *rename_locals((loop_over_finished,), own(f".before.{loop.name}")),
-            *self._unorder_block(loop.body, origin),
-            s.Require(x.FALSE),  # only the paths that have jumped out of the loop remain
         )
-        finish_loop = rename_locals((uninterrupted,), own(f".whole.{loop.name}"))
-        return s.Choose((finish_loop, crash_midway))
+        up_to_crash = (*repeat("before", finished), *self._unorder_block(loop.body, origin))
+
+        crash_midway: s.Block
+        if has_stopped is None:
+            # Only the paths that have jumped out of the loop remain.
+            crash_midway = (*picks, *up_to_crash, s.Require(x.FALSE))
+        else:
+            remaining = x.Local(own(f"after.{loop.name}"), sets)
+            current = x.Make(sets, (x.Local(loop.name, loop.type),))
+            crash_midway = (
+                s.Require(x.negation(has_stopped)),
+                *picks,
+                s.Let(remaining.name, apply(Op.MINUS, unfinished, current, type=sets)),
+                *up_to_crash,
+                s.Require(has_stopped),
+                *repeat("after", remaining),
+            )
+        return s.Choose((repeat("whole", loop.domain), crash_midway))
+
+    def _find_stop_flag(self, loop: s.For) -> x.Global | None:
+        """Return the flag that a loop of a tried step sets at its crash points (see `lower/faults/tried.py`).
+
+        The loop must never clear it. Each crash point requires that it is false, so a run takes at most one.
+        """
+        flags = set(map(name_trial_flag, self._roles))
+        writes = {write for write in list_assignments(loop.body) if write.place.base.name in flags}
+        match list(writes):
+            case [s.Assign(place, value)] if value == x.TRUE:
+                return place.base
+        return None
 
 
-def _drop_exits(block: s.Block, inner_labels: set[str]) -> s.Block:
-    """Remove from a loop's body the branches of choices that jump out of the loop, as a crash does.
+def _is_stop(branch: s.Block, has_stopped: x.Global) -> bool:
+    """Return whether a branch is a crash point of a tried step."""
+    is_going = s.Require(x.negation(has_stopped))
+    return branch[:2] == (is_going, s.Assign(s.Place(has_stopped), x.TRUE))
 
-    The `inner_labels` are those of the blocks inside the loop.
-    """
+
+def _drop_branches(block: s.Block, is_crash: Callable[[s.Block], bool]) -> s.Block:
+    """Remove from a loop's body the branches of choices in which the node crashes."""
 
     def drop_inside(inner: s.Block) -> s.Block:
-        return _drop_exits(inner, inner_labels)
+        return _drop_branches(inner, is_crash)
 
     result: list[s.Statement] = []
     for statement in block:
         if isinstance(statement, s.Choose):
-            staying = tuple(
-                branch for branch in statement.branches if not _always_exits(branch, inner_labels)
-            )
+            staying = tuple(branch for branch in statement.branches if not is_crash(branch))
             if len(staying) == 1:
                 result += drop_inside(staying[0])
                 continue
