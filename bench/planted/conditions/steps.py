@@ -10,7 +10,12 @@ _ANNOUNCEMENTS = "reduce/test_decisions.py::test_announcements"
 _INDIRECT = "reduce/test_partial_order.py::test_indirect_ways_to_decide_a_property"
 _DEADLINES = "reduce/test_delay_step.py::test_no_deadline_is_skipped"
 _REFUSALS = "reduce/test_delay_step.py::test_each_refusal_has_its_line"
+_LOOPS = "reduce/test_commuting_loops.py::test_"
+_ORDERED_FLAGS = f"{_LOOPS}any_other_use_of_a_flag_depends_on_the_order"
+_ORDERED_EVENTS = f"{_LOOPS}other_events_depend_on_the_order"
 
+_COMMUTE = "reduce.symmetry.commute"
+_ACCESSES = "reduce.symmetry.transactions"
 _PRIVACY = "reduce.protocol.privacy"
 _LOCAL = "reduce.protocol.local"
 _PUNCTUAL = "reduce.protocol.punctual"
@@ -243,6 +248,36 @@ FAULTS = {
     "any order: nothing is tried after a crash": Fault(
         f"{_NEAR_MISS}relaxed_orders[tried rest]",
         Edit("reduce.symmetry.any_order", '*repeat("after", remaining),', ""),
+    ),
+    "symmetry: a flag is set in one place": Fault(
+        f"{_ORDERED_FLAGS}[varying place]", Edit(_COMMUTE, "(*keys, write.value)", "(write.value,)")
+    ),
+    "symmetry: a flag gets one value": Fault(
+        f"{_ORDERED_FLAGS}[varying value]", Edit(_COMMUTE, "(*keys, write.value)", "keys")
+    ),
+    "symmetry: a flag decides only about itself": Fault(
+        f"{_ORDERED_FLAGS}[other effect]", Edit(_COMMUTE, "then == (write,) and ", "")
+    ),
+    "symmetry: the test of a flag is defined": Fault(
+        f"{_ORDERED_FLAGS}[range error]", Edit(_COMMUTE, " and total(test, functions)", "")
+    ),
+    "symmetry: each iteration has its own key": Fault(
+        f"{_ORDERED_EVENTS}[one key]",
+        Edit(_ACCESSES, "key != x.Local(loop.name, loop.type)", "False"),
+    ),
+    "symmetry: a loop has one client": Fault(
+        f"{_ORDERED_EVENTS}[two clients]", Edit(_ACCESSES, "len(clients) != 1", "False")
+    ),
+    "symmetry: the client of a loop is constant": Fault(
+        f"{_ORDERED_EVENTS}[varying client]", Edit(_ACCESSES, "is_constant_in(loop, part)", "True")
+    ),
+    "symmetry: every observer ignores the order of accesses": Fault(
+        f"{_LOOPS}only_the_monitor_of_isolation_ignores_the_order_of_reads",
+        Skip(_ACCESSES, "_list_unordered_methods", '("read", "write")'),
+    ),
+    "symmetry: no shape names a key": Fault(
+        f"{_LOOPS}a_shape_that_writes_every_key_names_none",
+        Edit(_ACCESSES, "name in shape for", "False for"),
     ),
     "symmetry: no observer holds a name": Fault(
         "reduce/test_symmetry.py::test_lowering_keeps_symmetry[primary]",

@@ -1,7 +1,8 @@
 """Does it matter in which order a `for` goes through its elements? A cautious answer.
 
 It does not if each iteration touches a part of the state of its own (what stands at the key that
-the loop is at), or only adds to what it does not look at, or only removes.
+the loop is at), or only adds to what it does not look at, or only removes. Iterations may also
+read a flag that they set, if only to decide whether to set it (`_is_latch`).
 """
 
 from __future__ import annotations
@@ -12,9 +13,10 @@ from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.access import Keys, reads
+from dsmc.ir.access import Keys, reads, variables_in
 from dsmc.ir.ops import Op
 from dsmc.ir.total import Functions, total
+from dsmc.ir.traversal import list_assignments
 
 
 class _Access(Frozen):
@@ -48,9 +50,43 @@ def clash(loop: s.For, functions: Functions) -> Node | None:
     accesses = [a for a in _accesses(loop.body) if a.variable in changed]
     for variable in sorted(changed):
         found = _shared(loop.name, [a for a in accesses if a.variable == variable])
-        if found is not None:
+        if found is not None and not _is_latch(loop, variable, functions):
             return found
     return None
+
+
+def is_constant_in(loop: s.For, expr: x.Expr) -> bool:
+    """Return whether an expression has the same value throughout a loop."""
+    bound = {name for statement in s.walk((loop,)) for name in s.binds(statement)}
+    names = x.collect_names(expr)
+    return bound.isdisjoint(names.locals) and s.assigned(loop.body).isdisjoint(names.variables)
+
+
+def _is_latch(loop: s.For, variable: str, functions: Functions) -> bool:
+    """Return whether a loop only sets one place of a variable to one value, and reads it only to decide that.
+
+    Example: `for k in keys { if is_dirty(k) and not doomed[other] { doomed[self] := true } }`. Until the
+    first assignment, each test sees the variable as it was before the loop. The later tests no longer matter.
+    So in every order, the place is set exactly if some test succeeds on the old value.
+    """
+    writes = {write for write in list_assignments(loop.body) if write.place.base.name == variable}
+    if len(writes) != 1:
+        return False
+    (write,) = writes
+    keys = (step.key for step in write.place.path if isinstance(step, s.Key))
+    if not all(is_constant_in(loop, expr) for expr in (*keys, write.value)):
+        return False
+
+    for statement in s.walk(loop.body):
+        if isinstance(statement, s.Mark) or statement == write:
+            continue
+        if variable in variables_in(s.exprs_of(statement)):
+            match statement:
+                # A range error in a test could depend on whether the place is set.
+                case s.If(test, then, ()) if then == (write,) and total(test, functions):
+                    continue
+            return False
+    return True
 
 
 def _jump(block: s.Block, inside: frozenset[str]) -> Node | None:

@@ -260,6 +260,7 @@ SHAPES = {
     "visibility": Shape(services.write_visibility, 1, ("crash", "pause"), additions=0.3),
     "availability": Shape(availability.write_availability, 4, additions=0.3),
     "late commits": Shape(transactions.write_late_commits, 2),
+    "fanouts": Shape(transactions.write_fanouts, 2, additions=0.4),
     "shared sessions": Shape(transactions.write_shared_sessions, 4, additions=0.4),
     "near misses": Shape(near_misses.write_near_miss, 14, mixes=(("true",), *_SAFETY)),
     "amounts": Shape(amounts.write_amounts, 3, additions=0.5),

@@ -54,6 +54,55 @@ role Tx[2] {{
 """
 
 
+def write_fanouts(rng):
+    """A transaction accesses interchangeable keys in a loop, which a crash may interrupt."""
+    value = rng.choice(("1", "1", "if k in keys then 1 else 2"))
+    write = f"h.write(k, {value})"
+    install = f"store[k] := {value}"
+    body = rng.choice(
+        (
+            f"{write}; {install}",
+            f"{write}; {install}",
+            f"{install}; {write}",
+            f"h.read(k, store[k]); {write}; {install}",
+            f"if k in keys {{ {write}; {install} }}",
+            f"{write}; if not began {{ {install} }}; began := true",
+        )
+    )
+    code = f"for k in {rng.choice(('Key', 'Key', 'keys'))} {{ {body} }}"
+    if rng.random() < 0.4:
+        code = f"atomic {{ {code} }}"
+    # A condition after a crash point makes the rest of the step a tried one.
+    before, after = rng.choice((("", ""), ("require keys != {};", ""), ("", "require keys != {};")))
+    guarantee = rng.choice(
+        (
+            "atomicity(h, store)",
+            "durability(h, store)",
+            "serializable_effects(h, store)",
+            "no_uncommitted_read(h)",
+            "serializable(h)",
+        )
+    )
+    return f"""spec fanouts
+symbols Key[{rng.choice("223")}]
+history h: transactions<Key, 0..2> = 0
+var store: map<Key, 0..2>
+role Tx[{rng.choice("112")}] {{
+  stable done: bool = false
+  var began: bool = false
+  fair action run(keys in subsets(Key)) when not done {{
+    done := true
+    h.begin
+    {before} {code}; {after}
+    {rng.choice(("h.commit", "h.commit", "if keys == Key { h.commit } else { h.abort }"))}
+  }}
+  {rng.choice(("", "on restart { h.recover(store) }")) if "store" in guarantee else ""}
+}}
+faults {{ {rng.choice(("crash", "restart"))} Tx at most 1 }}
+guarantee {guarantee}
+"""
+
+
 def write_shared_sessions(rng):
     """A client records some operations of its transaction, and a server or thread the others."""
 
