@@ -105,6 +105,18 @@ LATE_READS = {
         f"var flag: option<bool> = none; action look when {IS_LATE} and flag? {{ late := true }}",
         "",
     ),
+    "an index before a reason": (
+        "var slot: map<0..7, bool>; action look when not slot[now] and not done { late := true }",
+        "",
+    ),
+    "an index in a property": (
+        "var slot: map<0..7, bool>",
+        "invariant free { not Meter.slot[Meter.now] or Meter.done }",
+    ),
+    "a failing test after a late one": (
+        f"var flag: option<bool>; action look when {IS_LATE} and flag? and not done {{ late := true }}",
+        "",
+    ),
     "a restart": (f"on restart {{ late := {IS_LATE} }}", "faults { restart Meter at most 1 }"),
     "a fault": ("", "faults { crash Pulse when Meter.now - Meter.took > 2 }"),
     "a component": (

@@ -45,7 +45,11 @@ FAULTS = {
         "a bound", Edit(_READS, "[self._read_in(self._system.within, unknown)]", "[]")
     ),
     "clock reads: a reason has a value": _miss(
-        "an undefined reason", Edit(_READS, " and total(e, self._system.functions_by_name)", "")
+        "an undefined reason",
+        Edit(_READS, "(names) and total(e, self._system.functions_by_name)", "(names)"),
+    ),
+    "clock reads: a test may fail before a reason": _miss(
+        "an index before a reason", Edit(_READS, "follows_read and not", "False and not")
     ),
     "clock reads: a constant lies before the bound": Fault(
         f"{_TESTS}a_clock_falls_behind_even_while_no_timer_runs",

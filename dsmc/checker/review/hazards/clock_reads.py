@@ -32,6 +32,8 @@ from dsmc.ir.width import is_wide_domain
 
 #: Each comparison, with the one that has its operands swapped.
 _MIRRORED = {Op.EQ: Op.EQ, Op.NE: Op.NE, Op.LT: Op.GT, Op.GT: Op.LT, Op.LE: Op.GE, Op.GE: Op.LE}
+#: These operators have a value for all operands, however large.
+_ALWAYS_DEFINED = {*_MIRRORED, Op.ADD, Op.SUB, Op.MUL, Op.NOT, Op.AND, Op.OR, Op.IMPLIES}
 #: The properties that are about one state. Others relate several, or are not evaluated in every state.
 _OF_ONE_STATE = (y.Invariant, y.Reachable, y.Quiescent)
 
@@ -88,6 +90,10 @@ class _ClockReads:
     def _read_in_action(self, action: y.Action, unknown: frozenset[str]) -> x.Expr:
         if not self._mentions([*head_of(action), *s.all_exprs(action.body)]):
             return x.FALSE
+
+        *before_guard, _ = head_of(action)
+        if self._mentions(before_guard) and not all(map(self._has_value_at_any_time, before_guard)):
+            return x.TRUE
 
         params, unknown = self._select_known(action.params, unknown)
         guard = inline_guard(action)
@@ -177,11 +183,32 @@ class _ClockReads:
         return False
 
     def _require(self, needs: Iterable[x.Expr], reads: x.Expr, unknown: frozenset[str]) -> x.Expr:
-        """Restrict some `reads` to the states that meet the known ones among their `needs`."""
+        """Restrict some `reads` to the states that meet the known ones among their `needs`.
+
+        These are evaluated in order. A test that may fail at a later time, such as `slot[now]`, does so
+        whatever the tests after it say.
+        """
         if reads == x.FALSE:
             return x.FALSE
-        parts = (part for need in needs for part in x.conjuncts(need))
-        return conj(*(part for part in parts if self._is_known(part, unknown)), reads)
+        known = []
+        follows_read = False
+        for part in (part for need in needs for part in x.conjuncts(need)):
+            follows_read = follows_read or self._mentions([part])
+            if follows_read and not self._has_value_at_any_time(part):
+                break
+            if self._is_known(part, unknown):
+                known.append(part)
+        return conj(*known, reads)
+
+    def _has_value_at_any_time(self, e: x.Expr) -> bool:
+        """Return whether an expression has a value in every state, even with a clock beyond its bound."""
+        match e:
+            case x.Apply(Op.GET, (x.Global(self._clock.variable), node)):
+                return self._has_value_at_any_time(node)
+            case x.Apply(operator, operands) if operator in _ALWAYS_DEFINED:
+                return all(map(self._has_value_at_any_time, operands))
+            case _:
+                return not self._mentions([e]) and total(e, self._system.functions_by_name)
 
     def _select_known(
         self, binders: Iterable[y.Param | x.Binder], unknown: frozenset[str]
