@@ -141,3 +141,35 @@ def test_one_model_that_commits_is_enough(spec):
     models = "const DECISION = true\nmodel a { const DECISION = false }\nmodel b {}"
     reports = dsmc.check_strictly(dsmc.load(spec(text + models)))
     assert [report.unmet_expectations for report in reports] == [(), ()]
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        "model hasty { const HASTY = true; expect atomicity violated }",
+        "model hasty { const HASTY = true; expect calm violated; expect atomicity holds }",
+    ],
+)
+def test_a_model_with_a_bug_does_not_show_that_the_design_commits(spec, more):
+    vote = "true" if "calm" in more else "false"
+    text = f"""
+    const HASTY = false
+    history k: commit<Shard>
+    role Shard {{ var done: bool; on start {{ k.vote({vote}); k.decide(HASTY); done := HASTY }} }}
+    guarantee atomicity(k)
+    invariant calm {{ not Shard.done }}
+    model real {{ expect all hold }}
+    {more}
+    """
+    _, last = dsmc.check_strictly(dsmc.load(spec(text)))
+    assert [unmet.accepted_by for unmet in last.unmet_expectations] == ["expect atomicity vacuous"]
+
+
+def test_an_excuse_does_not_hide_that_no_run_commits(explain):
+    text = """
+    history k: commit<Shard>
+    role Shard { on start { k.vote(true); either { k.decide(false) } or { skip } } }
+    guarantee atomicity(k)
+    model m { expect atomicity excuses no_blocking }
+    """
+    assert "no run commits" in explain(text)

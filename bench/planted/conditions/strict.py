@@ -59,6 +59,14 @@ FAULTS = {
         f"{_GOALS}a_wait_that_is_over_at_the_start_is_vacuous",
         Edit("checker.review.initial_goals", "number in outcome.ledger.without_run", "False"),
     ),
+    "strict: a model with a bug shows that the design commits": Fault(
+        f"{_GOALS}a_model_with_a_bug_does_not_show_that_the_design_commits",
+        Edit(
+            "checker.comparison.strict.suite",
+            "not any(prop.misses_goal for _, prop in found)",
+            "True",
+        ),
+    ),
     "strict: a cached pass survives an edit": Fault(
         f"{_CACHED}an_edit_to_any_file_is_noticed",
         Edit("checker.cache.records", "(source.name, source.text)", "source.name"),

@@ -46,6 +46,8 @@ class Vacuity(Frozen):
     whole: bool
     #: Whether one reason is that no run comes to rest.
     never_rests: bool = False
+    #: Whether the design is never seen to do its job, such as to commit. No counterexample refutes that.
+    misses_goal: bool = False
 
     @property
     def text(self) -> str:

@@ -106,7 +106,8 @@ def find_initial_vacuity(
     for name, number in probed.probes.items():
         if number in outcome.ledger.without_run:
             is_goal = isinstance(report.result(name).prop, y.Reachable)
-            vacuous[name] = Vacuity((_AT_START if is_goal else _USE_LEADS_TO,), whole=True)
+            reason = _AT_START if is_goal else _USE_LEADS_TO
+            vacuous[name] = Vacuity((reason,), whole=True, misses_goal=True)
         elif number not in outcome.ledger.with_run:
             doubts[name] = outcome.statistics.stopped or "its initial states were not all examined"
     return vacuous, doubts
