@@ -13,9 +13,9 @@ pytestmark = pytest.mark.quick
 COUNTER = """
 var n: 0..2 in 0..1
 var open: bool = true
-action add when open { n += 1 }
-action close when open and n == 2 { open := false }
-action wait { require n == 2; n := 0 }
+fair action add when open { n += 1 }
+fair action close when open and n == 2 { open := false }
+fair action wait { require n == 2; n := 0 }
 """
 WORKER = """
 var go: bool = false

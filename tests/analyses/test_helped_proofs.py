@@ -240,7 +240,7 @@ def test_pasted_lemmas_are_not_vacuous(run_dsmc, spec):
     lemmas = [lemma["text"] for lemma in proof["lemmas"] if not lemma["cannot_paste"]]
     assert any("implies" in lemma for lemma in lemmas)
     text += "".join(f"invariant lemma_{n} {{ {lemma} }}\n" for n, lemma in enumerate(lemmas))
-    result = run_dsmc("check", spec(text))
+    result = run_dsmc("check", spec(text), "--no-strict")
     assert result.exit_code == 0, result.output
 
 

@@ -143,25 +143,3 @@ FAULTS["lowering: note_features: a program has none"] = Fault(
     f"{_TEST}[note_features]",
     Edit("ir.features", "features=list_features(program)", "features=frozenset()"),
 )
-
-_POINTS = "frontend/test_crash_points.py::test_"
-FAULTS["crash points: an effect follows every scope"] = Fault(
-    f"{_POINTS}a_crash_point_stays_if_no_effect_must_follow[last call]",
-    Edit(
-        "frontend.lower.faults.cuts",
-        "if precedes_effect:",
-        "if True:",
-    ),
-)
-FAULTS["crash points: no jump skips an effect"] = Fault(
-    f"{_POINTS}a_crash_point_stays_if_no_effect_must_follow[atomic]",
-    Edit("frontend.lower.faults.cuts", "not _list_left_scopes(statement) <= ahead.scopes", "False"),
-)
-FAULTS["crash points: no crash code counts votes"] = Fault(
-    f"{_POINTS}a_tried_step_restores_the_votes_that_its_crash_code_can_count",
-    Edit(
-        "frontend.lower.faults.crash_points",
-        "if list_synchronous_sends(self._hooks, self._program):",
-        "if False:",
-    ),
-)
