@@ -133,3 +133,11 @@ def test_a_register_that_writes_back_needs_no_search_for_repeats(spec):
 
     (job,) = load(spec(text.replace("SIZE", "2")))  # four answers complete two such quorums
     assert [suspect.warning.span.line for suspect in list_repeats(job)] == [10]
+
+
+@pytest.mark.parametrize(
+    "reader", ["quiescent kept { network.len == 2 }", "action look when M(0) in network { skip }"]
+)
+def test_a_reader_of_the_network_can_see_a_saved_repeat(spec, reader):
+    text = SPEC.format(TWICE, f"process {{ {RECEIVE} }}", reader)
+    assert list_repeats(*load(spec(text)))
