@@ -152,3 +152,29 @@ def test_random_fanouts_keep_their_verdicts(spec, seed):
         for reductions in (NO_REDUCTIONS, Reductions(after=0))
     )
     assert words(reduced) == words(plain)
+
+
+def test_abandoned_transactions_are_forgotten_in_any_order(lowered):
+    """The loop overwrites a transaction and its reader, and forgetting the first decides the second."""
+    text = """symbols S[3]
+history tx: transactions<S, 0..2> = 0
+var rows: map<S, 0..2>
+var phase: 0..4
+var third: option<S> = none
+role Client {
+  action first(a in S, b in S, c in S) when phase == 0 and a != b and b != c and a != c {
+    phase := 1; third := some(c)
+    tx.begin; tx.write(a, 1); tx.unknown
+    tx.begin; tx.read(a, 1); tx.write(b, 1); tx.unknown
+    tx.begin; tx.write(c, 2)
+  }
+  action rest when phase == 2 { phase := 3; for k in S { tx.write(k, 2); rows[k] := 2 } }
+  action fin when phase == 3 { phase := 4; tx.commit }
+}
+role Store {
+  action show when phase == 1 { phase := 2; tx.recover([third?: 2]) }
+  action all_ when phase == 4 { tx.recover(rows) }
+}
+guarantee atomicity(tx)
+"""
+    assert list_symmetric(lowered(text)) == ["S"]
