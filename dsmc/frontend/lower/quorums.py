@@ -13,10 +13,12 @@ its quorum handlers always run as separate steps.
 
 from __future__ import annotations
 
+from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
 from dsmc.frontend.lower.build import all_nodes, unique
 from dsmc.frontend.lower.patterns import accepts, bind_all, rebind, wildcard
+from dsmc.frontend.prelude.library import is_written_by_user
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -261,6 +263,7 @@ class _Arrival:
         pattern, role = step.receive, self._group[0].role
         if not pattern or (pattern.kind, step.origin.role) != (self._message.kind, role.name):
             return step
+        _refuse_conditions(step.body, pattern.kind)
         self._exclude(accepts(pattern, self._message, step.guard))
         pattern = bind_all(pattern, self._decl)
         return replace(step, receive=pattern, body=(*self._count(pattern), *step.body))
@@ -294,6 +297,20 @@ class _Arrival:
         taken = {*s.pattern_binds(pattern), *outer}
         code = tuple(quorum.count(pattern) for quorum in self._group)
         return s.map_exprs(code, lambda e: x.avoid_names(e, taken))
+
+
+def _refuse_conditions(body: s.Block, kind: str) -> None:
+    """Raise `Mistakes` if a plain handler of a `counted` message may be disabled by a condition in its body.
+
+    The message could then wait for the handler, or count for the quorums without it.
+    """
+    for statement in s.walk(body):
+        match statement:
+            case s.Require(condition) | s.Pick(_, _, _, condition):
+                if is_written_by_user(statement.span.source) and simplify(condition) != x.TRUE:
+                    message = f"this condition could keep a quorum from counting `{kind}`"
+                    help = "test it in the handler's `when`, or in an `if`"
+                    raise Mistakes((Diagnostic("D512", message, statement.span, help=help),))
 
 
 def negate_quorum(condition: x.Expr) -> x.Expr:
