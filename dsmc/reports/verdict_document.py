@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import PurePath
 from typing import TYPE_CHECKING
 
+from dsmc.base.caveats import Caveat
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Report
 from dsmc.ir import types as t
@@ -57,12 +58,11 @@ def build_verdict_document(
     notes += explain_accepted_violations(report)
     notes += filter(None, map(describe_further_kinds, report.results))
     notes += describe_acid(report.system, report.results, detail)
-    notes += covered
+    repeats = _list_repeated_failures(report, basis)
+    notes += (note for note in covered if note not in repeats)
     stated = Document("", verdicts, notes).list_stated_caveats()
     if basis:
-        failing = {(unmet.kind, unmet.span) for unmet in report.surprises}
-        stated.update(caveat for caveat in basis.caveats if (caveat.kind, caveat.span) in failing)
-        notes += basis.list_notes(stated)
+        notes += basis.list_notes({*stated, *repeats})
     notes += filter(None, [describe_sizes(report.system)])
     if basis:
         notes += basis.list_settings()
@@ -89,6 +89,15 @@ def build_verdict_document(
         describe=partial(describe_violation, job, report.system),
         parts=map_parts(report.system),
     )
+
+
+def _list_repeated_failures(
+    report: Report | Simulation | Proof, basis: Basis | None
+) -> list[Caveat]:
+    """Return the caveats that say the same as a failure, such as that of dead code."""
+    failing = {(unmet.kind, unmet.span) for unmet in report.surprises}
+    caveats = basis.caveats if basis else ()
+    return [caveat for caveat in caveats if (caveat.kind, caveat.span) in failing]
 
 
 def describe_sizes(system: System) -> str:

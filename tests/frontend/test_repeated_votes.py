@@ -135,9 +135,6 @@ def test_a_register_that_writes_back_needs_no_search_for_repeats(spec):
     assert [suspect.warning.span.line for suspect in list_repeats(job)] == [10]
 
 
-@pytest.mark.parametrize(
-    "reader", ["quiescent kept { network.len == 2 }", "action look when M(0) in network { skip }"]
-)
-def test_a_reader_of_the_network_can_see_a_saved_repeat(spec, reader):
-    text = SPEC.format(TWICE, f"process {{ {RECEIVE} }}", reader)
+def test_a_property_can_see_a_saved_repeat(spec):
+    text = SPEC.format(TWICE, f"process {{ {RECEIVE} }}", "quiescent kept { network.len == 2 }")
     assert list_repeats(*load(spec(text)))

@@ -6,7 +6,7 @@ It is needless in two cases:
 1. No sender repeats itself: each sends the kind at most once to a node. A quorum then refuses nothing.
 2. Nothing could take a repeat. The node completes at most one quorum of the kind, and has no other receiver
    for it. That quorum must not forget a sender, as it does at a restart, or if its pattern reads the state.
-   Nor may the spec read `network`.
+   Nor may a property read `network`.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ import math
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.run_counts import RunCounts, count_on_path
 from dsmc.ir import stmt as s
-from dsmc.ir.access import includes_network, of_property, reads_state, variables_in
-from dsmc.ir.fresh import code_of
+from dsmc.ir.access import reads_state
+from dsmc.ir.features import list_features
 from dsmc.ir.protocol import Program, QuorumHandler, RoleCode
 
 
@@ -30,21 +30,9 @@ def may_save_repeat(
         return False
     if code.role in list_restarting(program) or any(map(reads_state, quorum.pattern.expressions)):
         return True
-    if _reads_network(program):
-        return True  # the spec can see a repeat that stays in flight
+    if "network" in list_features(program):
+        return True  # a property can see a repeat that stays in flight
     return _count_quorums(code, kind, counts) > 1
-
-
-def _reads_network(program: Program) -> bool:
-    expressions = [program.within, *(action.guard for action in program.actions)]
-    for prop in program.properties:
-        expressions += of_property(prop)
-    for block in code_of(program):
-        expressions += s.all_exprs(block)
-    for code in program.codes:
-        for routines in (code.handlers, code.quorum_handlers, code.actions):
-            expressions += (routine.when for routine in routines)
-    return includes_network(variables_in(expressions))
 
 
 def _count_quorums(code: RoleCode, kind: str, counts: RunCounts) -> float:
