@@ -73,6 +73,8 @@ REMARKS_ON_FIXES = {
     # Both are atomic, but a shard waits forever if the other never votes.
     "commit_timeout": {"guarantee no_blocking(k)"},
     "commit_unlogged_prepare": {"guarantee no_blocking(k)"},
+    # Its saga always fails after the second step.
+    "saga_order": {"vacuous"},
 }
 
 AVAILABILITY = ["available", "available majority", "available sticky"]

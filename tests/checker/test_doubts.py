@@ -184,9 +184,9 @@ def test_a_stated_guarantee_that_nothing_exercises_is_unknown(run_dsmc, spec, co
     role Client {{ action read when N == 2 {{ begin h.read; end h.read -> 0 }} }}
     guarantee {guarantee}(h)
     """
-    result = run_dsmc(command, spec(text))
+    result = run_dsmc(command, spec(text + "model m { expect Client.read unused }"))
     assert (result.exit_code, "unknown" in result.stdout) == (3, True), result.output
-    accepted = spec(text + f"model m {{ expect {guarantee} vacuous }}")
+    accepted = spec(text + f"model m {{ expect Client.read unused; expect {guarantee} vacuous }}")
     assert run_dsmc(command, accepted).exit_code == 0
 
 

@@ -149,7 +149,7 @@ def test_a_command_fails_and_shows_the_run(run_dsmc, spec, tmp_path, command):
 
 
 def test_json_has_the_run(run_dsmc, spec):
-    result = run_dsmc("check", spec(write_model("CP", "AP")), "--json")
+    result = run_dsmc("check", spec(write_model("CP", "AP")), "--json", "--no-strict")
     (unmet,) = json.loads(result.stdout)[0]["surprises"]
     assert unmet["counterexamples"][0]["trace"]["steps"]
 

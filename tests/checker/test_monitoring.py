@@ -62,7 +62,7 @@ def test_random_protocols():
 
 
 MUTANTS = (
-    ("causal_broadcast", "m.stamp[p] <= clock[p]", "true", "causal_order"),
+    ("causal_broadcast", "m.stamp[p] <= clock[p]", "m.stamp[p] >= 0", "causal_order"),
     ("sessions", " where seen <= stored[r]", "", "monotonic_reads"),
     ("transactions", "VALIDATE: bool = true", "VALIDATE: bool = false", "serializable"),
     ("transactions", "reads union writes else", "writes minus writes else", "snapshot_isolation"),

@@ -82,5 +82,6 @@ def test_only_the_form_with_recovered_covers_a_restarted_voter(spec, reductions)
 )
 def test_a_line_that_accepts_another_excuse_gets_its_replacement(spec, text, advice):
     model = "model m { expect atomicity excuses atomic_commit_ac5 }"
-    *_, surprise = check(*load(spec(text + model)), Options(keep_going=True)).surprises
+    options = Options(keep_going=True, fail_on_caveats=False)
+    *_, surprise = check(*load(spec(text + model)), options).surprises
     assert advice in surprise.found

@@ -19,7 +19,7 @@ model m { expect exactly_once violated; expect all hold; %s }
 
 
 @pytest.mark.parametrize("detail", list(Detail))
-@pytest.mark.parametrize(("goal", "is_skipped"), [("x == 0", True), ("x == 2", False)])
+@pytest.mark.parametrize(("goal", "is_skipped"), [("x == 1", True), ("x == 2", False)])
 def test_an_early_stop_mentions_range_errors(spec, goal, is_skipped, detail):
     report = check(
         *load(spec(f"{COUNTER}reachable goal {{ {goal} }}")), Options(properties=("goal",))

@@ -129,6 +129,7 @@ def test_simulation_is_advised_with_many_runs_and_not_for_stuck_states(run_dsmc,
     assert "--scheduler swarm --runs 100000" in run_dsmc("check", spec(DIGITS), *LIMIT).stdout
 
     stuck = DIGITS.replace("invariant deep", "never stuck deep").replace("< 20", ">= 0")
+    stuck = stuck.replace("action raise", "fair action raise")
     output = run_dsmc("check", spec(stuck.replace(">= 0", "== 4 * DIGITS")), *LIMIT).stdout
     assert "to try next" in output
     assert "dsmc simulate" not in output
