@@ -44,7 +44,7 @@ def restore_job(job: Job, system: System, options: Options) -> Job:
         return job
 
     corrections = list_corrections(job, system, library.corrections)
-    if any(correction.is_in_system for correction in corrections):
+    if any(correction.is_in_system and correction.may_be_in_library for correction in corrections):
         return job
     restored = replace_library(job, library.texts)
     with suppress(Mistakes):  # a spec that needs the present library is not the saved one

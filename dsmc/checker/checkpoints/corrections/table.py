@@ -44,6 +44,8 @@ class Correction(Frozen):
     #: Whether the error was in the library or the lowering. Work on a system that is still the same
     #: stays valid then. An error of an observer, a reduction or an engine does not show in the system.
     is_in_system: bool = True
+    #: Whether the text of the library may have had it. Otherwise a saved library can be lowered anew.
+    may_be_in_library: bool = True
     #: If there are any, it concerns only searches with one of these reductions.
     switches: tuple[str, ...] = ()
 
@@ -203,6 +205,7 @@ CORRECTIONS: tuple[Correction, ...] = (
         "jump-past-crash-point",
         "a crash point was missing after a `try`, or after a jump out of an `atomic` block",
         affected_faults.may_jump_past_crash_point,
+        may_be_in_library=False,
     ),
     Correction(
         "staggered-outage",
