@@ -86,7 +86,7 @@ def write_machines(rng):
         guard = rng.choice(["true", "phase", "not phase"])
         lines.append(f"{kind} move{number} when at == {source} and {guard} {{ at := {target} }}")
     goal = rng.choice(["n.at == 2", "n.at != 1", "(n.at == 1) == phase", "n.at != 0 or phase"])
-    return "\n".join([*lines, "}", f"never stuck goal {{ forall n in Worker: {goal} }}", ""])
+    return "\n".join([*lines, "}", f"never stuck goal {{ forall n in Worker: ({goal}) }}", ""])
 
 
 def test_random_subsystems_agree_with_the_interpreter(run, spec):

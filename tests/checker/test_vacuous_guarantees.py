@@ -119,7 +119,7 @@ CASES = [
     (BROADCAST, "available", f"h.send({ME}, to: others)", "no node sends a message to itself"),
     (BROADCAST, "reliable", f"h.send({ME})", "no message is delivered"),
     ("commit<N>", "atomic_commit", "h.vote(true)", "no node decides"),
-    ("commit<N>", "atomic_commit", "h.vote(false); h.decide(false)", ""),
+    ("commit<N>", "atomic_commit", "h.vote(false); h.decide(false)", "no run commits"),
     ("saga<1..1>", "all_or_compensated", "h.begin; h.end", "no step takes effect"),
     ("saga<1..1>", "all_or_compensated", "h.begin; h.step(1); h.end", ""),
     (REPLICAS, "strong_convergence", "h.apply(0)", "no replica shows a value (record"),
@@ -168,7 +168,6 @@ def test_a_missing_event_is_named(spec, way, of, guarantee, code, reason):
 @pytest.mark.parametrize(
     ("of", "guarantee", "code", "reason"),
     [
-        ("commit<N>", "atomic_commit", "h.decide(false)", "no node votes"),
         (TX, "serializable", "h.begin; h.write(0, 1); h.commit", "no transaction reads"),
         (BROADCAST, "reliable", "h.deliver(0)", "no message is sent"),
     ],
@@ -226,7 +225,7 @@ def test_every_route_reports_the_same(run_dsmc, spec, tmp_path):
         (report,) = json.loads(run.stdout)
         assert report["properties"][0]["vacuity"] == {"whole": True, "reasons": [reason]}
     for policy, exit_code in (("report", 3), ("error", 1)):
-        run = run_dsmc("test", path, "--vacuity", policy)
+        run = run_dsmc("test", path, "--vacuity", policy, "--no-strict")
         assert run.exit_code == exit_code
         assert "no transaction commits" in run.output
 

@@ -90,7 +90,7 @@ def test_an_edit_to_any_file_is_noticed(run, name, old, new):
     ],
 )
 def test_no_cached_pass_hides_a_strict_failure(run, name, codes):
-    assert [run(f"{name} {flag}").exit_code for flag in ("", "--strict", "--strict")] == codes
+    assert [run(f"{name} {flag}").exit_code for flag in ("--no-strict", "", "")] == codes
 
 
 def test_an_entry_cannot_name_a_function(tmp_path):

@@ -144,8 +144,8 @@ def test_a_surprise_outweighs_a_limit(models: Path) -> None:
     grows = "spec grows\nnetwork fifo\nmessage M\nmessage N\nquiescent a { true }\n"
     grows += "role A { action ask { send M to A.1; send N to A.1 } }\n"
     Path("grows.dsm").write_text(grows, encoding="utf-8")
-    assert run("check", "grows.dsm").exit_code == 3
-    assert run("check", models, "grows.dsm").exit_code == 1
+    assert run("check", "grows.dsm", "--no-strict").exit_code == 3
+    assert run("check", models, "grows.dsm", "--no-strict").exit_code == 1
 
 
 @pytest.mark.usefixtures("capsys")  # `entry` forks if its output is not captured
@@ -783,7 +783,7 @@ def test_warnings(tmp_path: Path) -> None:
     path = tmp_path / "unheard.dsm"
     path.write_text(f"{UNHEARD}model one {{ expect i holds }}\nmodel two {{ expect i holds }}\n")
     for command in ("check", "test"):
-        result = run(command, path, "--json")
+        result = run(command, path, "--json", "--no-strict")
         assert result.exit_code == 0
         assert len(json.loads(result.stdout)) == 2
         told = [line for line in result.stderr.splitlines() if line.startswith("warning")]

@@ -167,7 +167,9 @@ def run_with_broken(stream, how, command):
 )
 def test_a_broken_stream_loses_no_file(stream, how, command, code, files):
     warned = Path("warned.dsm")
-    warned.write_text(warned.read_text() + "model m { expect running vacuous }\n")
+    warned.write_text(
+        warned.read_text() + "model m { expect running vacuous; expect Peer.Ping unused }\n"
+    )
     done = run_with_broken(stream, how, command)
     assert (done.returncode, len(list_files())) == (code, files), done
     assert b"Traceback" not in (done.stderr or b"")
