@@ -25,7 +25,9 @@ role Shop { process { s.begin; s.step(pay); %s } }
 guarantee all_or_compensated(s)
 """
 REPEATED_STEP = SAGA % "s.compensate(pay); s.step(pay); s.end"
-DOUBLE_REFUND = SAGA % "s[self].compensate(pay); s[self].compensate(pay); s[self].end"
+DOUBLE_REFUND = (
+    SAGA % "either { s[self].compensate(pay); s[self].compensate(pay) } or { skip }; s[self].end"
+)
 MODEL = "model m { expect all hold }"
 UNHEARD = """message Ping
 role A { on start { send Ping to self } }

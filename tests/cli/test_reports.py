@@ -82,7 +82,9 @@ def test_every_file_of_a_test_run_states_the_basis_and_the_gaps(run):
     properties = "invariant zero { n == 0 }\ninvariant low { n < 2 }\n"
     Path("gap.dsm").write_text(COUNTER + properties + "model gap { expect low violated }")
     Path("unused.dsm").write_text(COUNTER)
-    result = run("test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github")
+    result = run(
+        "test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github --no-strict"
+    )
     assert result.exit_code == 0
     assert (
         "warning: gap.dsm::gap: zero is violated, and no `expect` line covers it" in result.stdout

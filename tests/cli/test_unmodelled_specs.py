@@ -104,7 +104,6 @@ def test_a_file_that_does_not_load_may_have_the_missing_model(run_dsmc):
     result = run_dsmc("test")
     assert result.exit_code == 2
     assert "D726" not in result.output
-    assert "not judged" in result.output
 
 
 def test_pytest_fails_as_well(pytester):

@@ -127,7 +127,8 @@ UPGRADES = {
         "cat more.jsonl >> broadcasts.jsonl",
     ],
     "release_cf67bfbe": [
-        "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm"
+        "sed -i.old 's/^    run(car)$/trip.begin; parallel[(self, 1)].begin; &/' sagas.dsm",
+        "sed -i.old '/^model every_form/s/{/{ expect Chair.receive_timeout unused;/' forms.dsm",
     ],
     "release_246d402c": [
         "sed -i.old 's/trip.step(reserve)/trip.begin; &/' histories.dsm",
@@ -141,6 +142,8 @@ UPGRADES = {
     "release_33818787": [
         "sed -i.old 's/outage Primary, Backup at most 1/& separately/' power.dsm",
         "sed -i.old -E 's/s.self..step.(1|flight)/s.begin; &/' accepted.dsm loose.dsm trips.dsm",
+        "sed -i.old 's/expect calm vacuous/&; expect all_or_compensated vacuous;"
+        " expect all_or_compensated_at_rest vacuous/' accepted.dsm",
     ],
     "release_d6a2fc16": [
         "sed -i.old 's/process {/punctual &/' beat.dsm kilns.dsm spin.dsm timed_calls.dsm"

@@ -14,7 +14,7 @@ def test_the_examples_of_the_operators_are_true():
 
 
 def test_a_behaviour_lists_valuations_and_steps():
-    text = "const N = 1\nvar x: 0..2 = 0\naction up when x < N { x += 1 }"
+    text = "const N = 1\nvar x: 0..2 = 0\nfair action up when x < N { x += 1 }"
     behaviour = explore("count.dsm", text=text, constants={"N": "2"})
     at = [frozenset({("x", x), ("network", frozenset())}) for x in range(3)]
     assert (behaviour.initial, behaviour.reachable, behaviour.quiescent) == (

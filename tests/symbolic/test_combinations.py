@@ -117,7 +117,7 @@ def test_a_choice_in_a_loop_counts_for_each_round(lowered, code):
 )
 def test_one_rare_combination_keeps_a_state_from_rest(lowered, picks):
     machine = build_machine(
-        lowered(f"{MONEY}var x: Money = 0\naction move when x == 0 {{ {picks} }}")
+        lowered(f"{MONEY}var x: Money = 0\nfair action move when x == 0 {{ {picks} }}")
     )
     (start,) = machine.initial()[0]
     assert not expand(machine, start).is_quiescent

@@ -139,7 +139,7 @@ def test_a_deadlock_is_explained(run):
         var left: Money = 100000
         init { pick first in Order where first.cents > 9; order := first }
         action spend(c in 1000..left) when left == 100000 { left := left - c }
-        action refund(r in Order) when r.cents > left and r.cents < 0 { left := 100000 }
+        fair action refund(r in Order) when r.cents > left and r.cents < 0 { left := 100000 }
         no deadlock"""
     )
     output = run(text)
@@ -181,7 +181,7 @@ def test_vacuity_unused_handlers_and_impossible_faults(run):
     text = TRANSFER + "invariant idle { Client.1.acked == 60000 implies Client.1.asked == 1 }\n"
     output = run(text)
     assert "vacuously" in output
-    assert "Client on Void" in output
+    assert "Client.Void" in output
     assert "warning[D816]" in run(text + "faults { lose Void at most 1 }")
 
 

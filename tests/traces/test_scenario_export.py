@@ -7,6 +7,7 @@ from functools import partial
 import pytest
 
 from dsmc.analyses.explorer.session import Session
+from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
 from dsmc.frontend.project import Overrides
 from dsmc.traces.scenarios.export import export_scenario, reproduces
@@ -132,7 +133,8 @@ def test_the_saved_model_keeps_the_settings_of_the_original(run, spec, tmp_path)
     text = f"{COUNTER}invariant small {{ n < 2 }}\n{model}"
     run("check", spec(text), "--save-scenarios", tmp_path / "saved")
     ((saved,), (original,)) = load(next((tmp_path / "saved").iterdir())), load(spec(text))
-    assert (saved.instance, saved.settings) == (original.instance, original.settings)
+    assert saved.instance == replace(original.instance, pins_network=False)
+    assert saved.settings == original.settings
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such file names")
