@@ -148,8 +148,8 @@ COMMIT = (
     {
         "atomic_commit(h, ac1)": "invariant forall a in P.1.decided, b in P.2.decided: a == b",
         "atomic_commit(h, ac2)": "invariant forall p, q in P: true in p.decided implies q.votes == {true}",
-        "atomic_commit(h, ac3)": "invariant forall p in P: false in p.decided"
-        " implies exists q in P: q.crashed or q.votes != {true}",
+        "atomic_commit(h, ac3)": "invariant forall p in P: (false in p.decided"
+        " implies exists q in P: q.crashed or q.votes != {true})",
         "atomic_commit(h, ac4)": "invariant forall p in P: p.decided.len < 2",
         "atomic_commit(h, ac5)": "quiescent forall p in P: p.crashed or p.decided != {}",
         "atomic_commit(h, ac5, recovered)": "quiescent forall p in P: not p.up or p.decided != {}",
