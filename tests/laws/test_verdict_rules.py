@@ -3,6 +3,7 @@
 import pytest
 
 from bench.planted.corrected import CORRECTED
+from bench.planted.edits import Edit
 from bench.planted.planting import plant
 from tests.support.common import ROOT
 from tests.support.fuzz.compare import Comparison, Way
@@ -13,7 +14,14 @@ from tests.support.laws.table import LAWS
 from tests.support.laws.trial import run_trial
 from tests.support.unknowns import Rule, find_rule
 
-LOST_LOOP = CORRECTED["0.12.0: a reduction removes the loop at the bound"].edits
+#: A reduced graph takes leaving the bound for a way out, which the unreduced one refuses.
+LEFT_BOUND = (
+    Edit(
+        "checker.strategies.stuck.state_graph",
+        "doubt = _find_flaw(",
+        'doubt = "" if searched.part.applied else _find_flaw(',
+    ),
+)
 BLOCKED_START = CORRECTED["0.12.0: a server that cannot start is only slow"].edits
 UNCOVERED_PART = CORRECTED["0.12.0: `holds` does not cover the end of a saga"].edits
 LEFTOVERS = (ROOT / "tests/data/laws/examples/leftovers.dsm").read_text(encoding="utf-8")
@@ -27,7 +35,7 @@ def read_example(law):
 @pytest.mark.parametrize(
     ("law", "edits", "kind"),
     [
-        ("refusals", LOST_LOOP, "an overruled refusal"),
+        ("refusals", LEFT_BOUND, "an overruled refusal"),
         ("pending-calls", BLOCKED_START, "a call is pending at rest"),
     ],
     ids=["refusals", "pending-calls"],
@@ -65,7 +73,7 @@ def test_the_fuzzer_crosses_the_threshold_at_which_the_loop_was_lost():
     comparison = Comparison(read_example("refusals").text)
     assert find_rule(comparison.reference.result("acknowledged").note) is Rule.REFUSAL
     assert comparison.compare(Way("large")).result("acknowledged").word == "unknown"
-    with plant(LOST_LOOP), pytest.raises(Disagreement, match="overruled refusal"):
+    with plant(LEFT_BOUND), pytest.raises(Disagreement, match="overruled refusal"):
         comparison.compare(Way("large"))
 
 
