@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 
-from bench.histories import events
+from bench.histories import events, violations
 from bench.histories.cases import CASES
 from bench.histories.scaling import SCALING, measure, render_growth
 from bench.histories.table import Row, render
@@ -26,12 +26,17 @@ def main() -> None:
         about = [*heading(None), f"one run of each; {others}"]
         put(wanted.output, events.render_growth(about, of_events))
     growth += of_events
+    names = filter(wanted.only.search, violations.WORKLOADS)
+    violated = [violations.measure(name, size) for name in names for size in violations.SIZES]
+    if violated:
+        about = [*heading(None), f"one run of each; {others}"]
+        put(wanted.output, violations.render(about, violated))
     for name in filter(wanted.only.search, CASES):
         for row in CASES[name](name):
             print(row, flush=True)
             rows.append(row)
         put(wanted.output, render([*heading(None), f"one run of each; {others}"], rows))
-    if not rows and not growth:
+    if not rows and not growth and not violated:
         sys.exit("there is no such history")
     print(f"written: {wanted.output}")
     sys.exit(any(row.is_late for row in rows) or any(row.is_excessive for row in growth))

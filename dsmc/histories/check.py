@@ -9,11 +9,12 @@ from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Frozen
 from dsmc.histories.budget import Budget, run_limited
 from dsmc.histories.consistency import causal, convergence, session_guarantees, workloads
+from dsmc.histories.consistency.reads_from import is_of_registers
 from dsmc.histories.consistency.sequential import sequential
 from dsmc.histories.consistency.sessions import are_in_turn
 from dsmc.histories.declarations import Subject, list_implied
 from dsmc.histories.findings import Finding, Weaker, all_of
-from dsmc.histories.fitting import specification
+from dsmc.histories.fitting import parse_initial, specification
 from dsmc.histories.formats.mistakes import UNKNOWN, refuse_all
 from dsmc.histories.linearization.linearizable import linearizable
 from dsmc.histories.linearization.strict import check_strictly
@@ -59,7 +60,10 @@ WORKLOADS = (
     Workload("nonnegative", workloads.nonnegative),
     Workload("no_long_fork", workloads.no_long_fork),
 )
+#: The one workload that takes `--initial`.
+BANK = "constant_total"
 _HARD = "sequential"  # to decide
+_SKIPPED = Undecided("it is checked only if it is named")
 
 _NAMED: dict[str, Guarantee | Workload] = {g.name: g for g in (*OF_OBJECTS, *WORKLOADS)}
 
@@ -82,9 +86,18 @@ def guarantee(name: str, words: Collection[str] = ()) -> Guarantee:
 # ---------------------------------------------------------------- all of them
 
 
-def check(history: Operations, name: str, spec: Specification | None, budget: Budget) -> Verdict:
-    """Does the history keep the guarantee? Raises `Mistakes`."""
+def check(
+    history: Operations,
+    name: str,
+    spec: Specification | None,
+    budget: Budget,
+    initial: str | None = None,
+) -> Verdict:
+    """Does the history keep the guarantee? `initial` is a bank's opening, in EDN. Raises `Mistakes`."""
     match named(name):
+        case Workload() if name == BANK and initial is not None:
+            opening = workloads.add_up_opening(parse_initial(initial))
+            return workloads.constant_total(history, opening)
         case Workload(_, decide):
             return decide(history)
         case Guarantee(_, decide_with):
@@ -101,18 +114,25 @@ def alone(history: Operations, name: str, spec: Specification, budget: Budget) -
 
 
 def check_all(history: Operations, spec: Specification, seconds: float | None) -> Iterator[Finding]:
-    """Every guarantee on objects, each as soon as it is known; each may take so long.
+    """Every guarantee that applies to the object, each as soon as it is known; each may take so long.
 
-    Sequential consistency is hard, so it comes after the weaker guarantees, of which a broken one
-    breaks it.
+    The search for sequential consistency is exponential. So it runs only where it is not weaker than what is
+    known: in a linearizable history whose sessions do not wait for their answers.
     """
+    verdicts: dict[str, Verdict] = {}
 
     def decide(name: str) -> Verdict:
-        return run_limited(partial(guarantee(name).decide, history, spec), seconds)
+        if name == _HARD and not isinstance(verdicts["linearizable"], Holds):
+            return _SKIPPED
+        verdicts[name] = run_limited(partial(guarantee(name).decide, history, spec), seconds)
+        return verdicts[name]
 
-    names = [one.name for one in GUARANTEES]
-    in_order = sorted(names, key=lambda name: name == _HARD)
-    return all_of(in_order, decide, implied_in(history), {})
+    unfit = [] if is_of_registers(history, spec) else list(weaker(_HARD))
+    if convergence.READS.isdisjoint(spec.functions):
+        unfit.append("convergent")
+    names = sorted((one.name for one in GUARANTEES), key=lambda name: name == _HARD)
+    findings = all_of(names, decide, implied_in(history), dict.fromkeys(unfit, _SKIPPED))
+    return (finding for finding in findings if finding.verdict is not _SKIPPED)
 
 
 def implied_in(history: Operations) -> Weaker:

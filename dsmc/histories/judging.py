@@ -215,13 +215,20 @@ class Recorded:
         given = dict(zip(_OPTIONS, values, strict=True))
         return [option for option in options if given[option] is not None]
 
-    def expect(self, word: str) -> None:
+    def expect(self, words: Sequence[str]) -> None:
         """Raises `Mistakes` if a word is unknown, or an option was given that would change nothing."""
+        for word in words:
+            self._expect(word, has_bank=check.BANK in map(normalise, words))
+
+    def _expect(self, word: str, *, has_bank: bool) -> None:
         if self.are_asked(word):
             _refuse_vain(
                 f"`{word}` applies to transactions, not to objects", self._given(_OBJECT, _KEYED)
             )
         elif word != ALL and named(word)[0].kind is Kind.WORKLOAD:
+            if has_bank:
+                _refuse_vain(f"the workload `{word}` takes no object type", self._given(_OBJECT))
+                return
             _refuse_vain(
                 f"the workload `{word}` takes no object type or initial value",
                 self._given(_OBJECT, _INITIAL),
@@ -270,7 +277,7 @@ class Recorded:
             return Finding(name, self._add_initial_hint(verdict, suggest))
         spec = self._spec if isinstance(check.named(name), check.Guarantee) else None
         budget = Budget(min(_KEYS_SECONDS, (seconds or inf) / 3))
-        verdict = explain_operations(self.operations, name, spec, verdict, budget)
+        verdict = explain_operations(self.operations, name, spec, verdict, budget, self._initial)
         verdict = _add_sentences(verdict, advise_on_operations(self.operations, verdict))
         if spec is not None:
             suggest = partial(suggest_for_operations, self.operations, spec)
@@ -366,7 +373,7 @@ class Recorded:
             case Kind.OBJECTS:
                 return check.alone(self.operations, one.name, self._spec, budget)
             case Kind.WORKLOAD:
-                verdict = check.check(self.operations, one.name, None, budget)
+                verdict = check.check(self.operations, one.name, None, budget, self._initial)
         return Finding(one.name, verdict)
 
     def _add_session_hint(self, level: str, verdict: Violated, budget: Budget) -> Violated:

@@ -122,7 +122,7 @@ def test_causal_guarantees(name: str) -> None:
         found = readings(Operations(operations), register())
         verdict = judge(getattr(causal, name), operations)
         if isinstance(found, Readings):
-            seen = found.seen(found.sources)
+            seen = found.seen(found.list_sources())
             assert isinstance(verdict, Holds) == ORACLES[name](seen)
             seen_verdicts.add(isinstance(verdict, Holds))
             if isinstance(verdict, Violated) and verdict.anomaly.startswith("Cyclic"):
@@ -144,8 +144,9 @@ def test_causal_guarantees_of_equal_writes(name: str) -> None:
     def run(operations: History) -> None:
         found = readings(Operations(operations), register())
         if isinstance(found, Readings):
-            ways = product(*([(write,) for write in alike] for alike in found.sources.values()))
-            told = (found.seen(dict(zip(found.sources, way, strict=True))) for way in ways)
+            sources = found.list_sources()
+            ways = product(*([(write,) for write in alike] for alike in sources.values()))
+            told = (found.seen(dict(zip(sources, way, strict=True))) for way in ways)
             holds = isinstance(judge(getattr(causal, name), operations), Holds)
             assert holds == any(map(ORACLES[name], told))
             seen_verdicts.add(holds)
@@ -219,8 +220,9 @@ def test_sessions_that_ask_while_they_wait(name: str) -> None:
     def run(drawn: History) -> None:
         operations = tuple(histories.changed(o, session="one") for o in drawn if o.returned)
         found = check_all(Operations(operations), spec, None)
-        verdict = next(one.verdict for one in found if one.guarantee == "sequential")
-        assert isinstance(verdict, Holds) == in_some_order(name, operations)
+        verdicts = {one.guarantee: one.verdict for one in found}
+        if isinstance(verdicts["linearizable"], Holds) or "sequential" in verdicts:
+            assert isinstance(verdicts["sequential"], Holds) == in_some_order(name, operations)
 
     run()
 

@@ -387,7 +387,7 @@ APART = [
     ("no_lost_adds", [("a", "a", "add", 5, None, 0, 1), ("a", "a", "read", None, (), 2, 3),
                       ("b", "a", "read", None, (5,), 4, 5)], Violated),
     ("constant_total", [(object, "a", "read", None, Map(seen), at, at + 1)
-                        for seen, object, at in TOTALS], Holds),
+                        for seen, object, at in TOTALS * 2], Holds),
     ("no_long_fork", [(object, "a", "read", None, rows, 0, 1)
                       for object, rows in zip("ab", ROWS, strict=True)], Holds),
 ]  # fmt: skip

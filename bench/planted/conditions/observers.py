@@ -163,9 +163,11 @@ _EDITS: dict[str, Edit | Skip] = {
     ),
     "sessions: one order of all operations": Skip(_SEQUENTIAL, "sequential", "Holds()"),
     "sessions: no initial value after a write": Edit(
-        _CAUSAL, 'return _violated(one, "WriteCOInitRead", says, co.path(other, read))', "continue"
+        _CAUSAL, 'explain_edges(one.seen, "WriteCOInitRead", says, to_read)', "Holds()"
     ),
-    "sessions: no overwritten value": Edit(_CAUSAL, "co.pasts[other] >> write & 1", "False"),
+    "sessions: no overwritten value": Edit(
+        _CAUSAL, "after_source = {source}", "after_source = {None}"
+    ),
     "sessions: one order of the writes": Skip(_CAUSAL, "_convergent", "_causal(one, budget)"),
     "sessions: one order for a session": Skip(_CAUSAL, "_memory", "_causal(one, budget)"),
     "sessions: PRAM": Skip(_CAUSAL, "_pram", "Holds()"),

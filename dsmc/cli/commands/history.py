@@ -92,7 +92,7 @@ def history() -> None:
 @single_option(
     "--initial",
     metavar="VALUE",
-    help="Initial value of the object, or of each key of transactions, in EDN.",
+    help="Initial value of the object or of each key of transactions, or a bank's total, in EDN.",
 )
 @single_option("--format", "form", metavar="NAME", help="Input format. Default: detected.")
 @click.option("--keyed", is_flag=True, help="Read each value as a [key value] pair.")
@@ -261,8 +261,7 @@ class _Report:
                     recorded = read()
                     events = recorded.prepare_events(assumptions)
                     if events is None:
-                        for name in guarantees:
-                            recorded.expect(name)
+                        recorded.expect(guarantees)
                         self._begin(recorded, guarantees[0])
                 if events is not None:
                     self._judge_events(events, remaining, seconds or _SECONDS)

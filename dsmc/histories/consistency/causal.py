@@ -1,23 +1,28 @@
 """Causal consistency and what is near it, by the bad patterns of histories of reads and writes.
 
 The patterns are those of Bouajjani, Enea, Guerraoui and Hamza (POPL 2017). They need to know which
-write each read saw. `co` is the causal order: that of the sessions and from writes to their reads.
+write each read saw. The causal order is that of the sessions, and from writes to their reads.
+
+Each check first puts all operations into one sequence that respects the causal order, and is otherwise close
+to real time. A read that returns the last write before it in that sequence is explained by it. Only the other
+reads, which are called *stale* here, need a search. So a long history with one bug is checked in linear time.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from heapq import heappop, heappush
 from itertools import pairwise
 
-from dsmc.base.bit_sets import list_bits
+from dsmc.base.limits import polled
 from dsmc.histories import words
 from dsmc.histories.budget import Budget
+from dsmc.histories.consistency.precedence import Cycle, Edge, Precedence, explain_edges
 from dsmc.histories.consistency.reads_from import Seen
-from dsmc.histories.consistency.relation import Relation
 from dsmc.histories.consistency.sources import for_some_source
 from dsmc.histories.model import Operations, Value
 from dsmc.histories.objects import Specification
-from dsmc.histories.verdict import Holds, Reason, Verdict, Violated
+from dsmc.histories.verdict import Holds, Verdict, Violated
 
 _Decider = Callable[["_History", Budget], Verdict]
 _Views = Iterable[tuple[int, ...]]
@@ -48,190 +53,275 @@ def _decided(history: Operations, spec: Specification, budget: Budget, decide: _
 
 
 class _History:
-    """Who saw what, and the writes of each object as bits."""
+    """The causal order of some operations, and a sequence that respects it unless it has a `cycle`."""
 
     def __init__(self, seen: Seen) -> None:
         self.seen = seen
-        self.operations = seen.operations
-        self.writes: dict[Value, int] = {}
-        self.readers: dict[
-            tuple[object, object], int
-        ] = {}  # whose read puts one write before another
-        for number, one in enumerate(self.operations):
-            if seen.is_write(number):
-                self.writes[one.object] = self.writes.get(one.object, 0) | 1 << number
+        pairs = [pair for lane in seen.lanes for pair in pairwise(lane)]
+        self.session_order = Precedence(_list_session_edges([*pairs, *seen.aside]))
+        self.causal_order = Precedence(_list_read_edges(seen, seen.source), self.session_order)
+        self.cycle: list[Edge] = []
+        self.positions: dict[int, int] = {}
+        try:
+            self.positions = self.causal_order.sort(range(len(seen.operations)))
+        except Cycle as cycle:
+            self.cycle = cycle.edges
 
     def name(self, number: int) -> str:
-        return words.named(self.operations[number])
+        return words.named(self.seen.operations[number])
 
-    def ids(self, before: int, after: int) -> tuple[int, int]:
-        return self.operations[before].id, self.operations[after].id
+    def get_key(self, number: int) -> Value:
+        return self.seen.operations[number].object
 
-    def sessions(self) -> Relation:
-        """The order of the sessions: it has no cycle."""
-        made = Relation(len(self.operations))
-        pairs = [pair for lane in self.seen.lanes for pair in pairwise(lane)]
-        self.add_session_order(made, [*pairs, *self.seen.aside])
-        return made
-
-    def add_session_order(self, order: Relation, pairs: Iterable[tuple[int, int]]) -> None:
-        for before, after in pairs:
-            because = f"session {words.value(self.operations[before].session)} invoked it first"
-            order.add(before, after, "session order", self.ids(before, after), because)
-
-    def with_reads(self, made: Relation, reads: Iterable[int]) -> tuple[Reason, ...]:
-        """Let writes come before their reads; the cycle that this closes, if any."""
-        for read in reads:
-            write = self.seen.source[read]
-            if write is not None:
-                because = f"{self.name(read)} read from {self.name(write)}"
-                cycle = made.add(write, read, "wr", self.ids(write, read), because)
-                if cycle:
-                    return cycle
-        return ()
+    def group_stale_reads(self, sequence: Iterable[int]) -> list[list[int]]:
+        """Return the reads that miss the last write before them in a sequence, by what they read."""
+        latest: dict[Value, int] = {}
+        stale: dict[tuple[Value, int | None], list[int]] = {}
+        for number in sequence:
+            key = self.get_key(number)
+            if self.seen.is_write(number):
+                latest[key] = number
+            elif number in self.seen.source and self.seen.source[number] != latest.get(key):
+                stale.setdefault((key, self.seen.source[number]), []).append(number)
+        return list(stale.values())
 
 
-# ---------------------------------------------------------------- the deciders
+def _list_session_edges(pairs: Iterable[tuple[int, int]]) -> Iterator[Edge]:
+    for before, after in pairs:
+        yield Edge(before, after, "session order", "session {session} invoked it first")
+
+
+def _list_read_edges(seen: Seen, reads: Iterable[int]) -> Iterator[Edge]:
+    for read in reads:
+        if (write := seen.source[read]) is not None:
+            yield Edge(write, read, "wr", "{after} read from {before}", read)
+
+
+def _put_before(other: int, write: int, read: int) -> Edge:
+    return Edge(other, write, "ww", "{read} follows {before} but read from {after}", read)
+
+
+# ---------------------------------------------------------------- the causal past of each read
 
 
 def _causal(one: _History, budget: Budget) -> Verdict:
-    co = one.sessions()
-    cycle = one.with_reads(co, one.seen.source)
-    if cycle:
-        return _violated(one, "CyclicCO", "The causal order would have a cycle.", cycle)
-    for read, write in one.seen.source.items():
+    if one.cycle:
+        return explain_edges(
+            one.seen, "CyclicCO", "The causal order would have a cycle.", one.cycle
+        )
+    first_writes: dict[Value, int] = {}
+    for number in filter(one.seen.is_write, one.positions):
+        first_writes.setdefault(one.get_key(number), number)
+
+    for reads in one.group_stale_reads(one.positions):
         budget.spend()
-        bad = _overwritten(one, co, read, write)
-        if bad is not None:
-            return bad
+        source = one.seen.source[reads[0]]
+        earliest = first_writes[one.get_key(reads[0])] if source is None else source
+        if missed := _find_missed_write(one, reads, one.positions[earliest]):
+            return _explain_missed_write(one, *missed)
     return Holds()
 
 
-def _overwritten(one: _History, co: Relation, read: int, write: int | None) -> Violated | None:
-    """Did the read see a value although a later one is in its causal past?"""
-    between = _others(one, co, read, write)
-    for other in list_bits(between):
-        if write is None:
-            says = f"{_saw_initial(one, read)} {one.name(other)} is in its causal past."
-            return _violated(one, "WriteCOInitRead", says, co.path(other, read))
-        if co.pasts[other] >> write & 1:
-            says = (
-                f"{one.name(read)} read from {one.name(write)}, although the later write"
-                f" {one.name(other)} is in the read's causal past."
-            )
-            steps = (*co.path(write, other), *co.path(other, read))
-            return _violated(one, "WriteCORead", says, steps)
-    return None
+def _find_missed_write(one: _History, reads: list[int], start: int) -> tuple[int, int] | None:
+    """Return a write that is causally between some reads and their common source, and one of those reads.
 
-
-def _others(one: _History, order: Relation, read: int, write: int | None) -> int:
-    """The writes of the object that come before the read, other than the one that it saw."""
-    before = order.pasts[read] & one.writes.get(one.operations[read].object, 0)
-    return before if write is None else before & ~(1 << write)
-
-
-def _convergent(one: _History, budget: Budget) -> Verdict:
-    found = _causal(one, budget)
-    if not isinstance(found, Holds):
-        return found
-    co = one.sessions()
-    one.with_reads(co, one.seen.source)
-    order = co.copy()
-    for read, write in one.seen.source.items():
-        budget.spend()
-        for other in list_bits(_others(one, co, read, write)):
-            cycle = _put_before(one, order, other, write, read)
-            if cycle:
-                return _violated(
-                    one, "CyclicCF", "No single order of the writes explains every read.", cycle
-                )
-    return Holds()
-
-
-def _memory(one: _History, budget: Budget) -> Verdict:
-    found = _causal(one, budget)
-    if not isinstance(found, Holds):
-        return found
-    co = one.sessions()
-    one.with_reads(co, one.seen.source)
-    return _check_views(one, co, one.seen.lanes, budget, "CyclicHB", "WriteHBInitRead")
-
-
-def _pram(one: _History, budget: Budget) -> Verdict:
-    views = one.seen.lanes
-    return _check_views(one, one.sessions(), views, budget, "CyclicView", "WriteBeforeInitRead")
-
-
-def check_views(seen: Seen, base: Relation, views: _Views, budget: Budget, anomaly: str) -> Verdict:
-    """Check that for each view, some total order that extends `base` explains its reads.
-
-    A view is a sequence of operations of one session.
+    Nothing before the position `start` can be in between.
     """
-    return _check_views(_History(seen), base, views, budget, anomaly, anomaly)
+    source, key = one.seen.source[reads[0]], one.get_key(reads[0])
+    past = one.causal_order.list_past(reads, lambda number: one.positions[number] > start)
+    after_source = {source}
+    #: For each operation, a write that is in its past and after the source.
+    newer: dict[int, int] = {}
+    for number in sorted(past, key=one.positions.__getitem__):
+        earlier = [edge.before for edge in one.causal_order.list_edges_into(number)]
+        if source is not None and after_source.isdisjoint(earlier):
+            continue
+        after_source.add(number)
+        if inherited := [newer[before] for before in earlier if before in newer]:
+            newer[number] = inherited[0]
+        elif one.seen.is_write(number) and one.get_key(number) == key:
+            newer[number] = number
+    return next(((newer[read], read) for read in reads if read in newer), None)
 
 
-def _check_views(
-    one: _History, base: Relation, views: _Views, budget: Budget, cyclic: str, initial: str
-) -> Verdict:
-    """See `check_views`. The order of the writes grows until nothing more follows."""
-    for lane in views:
-        reads = [number for number in lane if number in one.seen.source]
-        order = base.copy()
-        one.add_session_order(order, pairwise(reads))
-        cycle = one.with_reads(order, reads) or _grown(one, order, reads, budget)
-        session = words.value(one.operations[lane[0]].session)
-        if cycle:
-            return _violated(
-                one, cyclic, f"No single order explains the reads of session {session}.", cycle
-            )
-        for read in reads:
-            if one.seen.source[read] is not None:
-                continue
-            if past := list(list_bits(_others(one, order, read, None))):
-                says = f"{_saw_initial(one, read)} {one.name(past[0])} comes before it."
-                return _violated(one, initial, says, order.path(past[0], read))
-    return Holds()
-
-
-def _grown(one: _History, order: Relation, reads: list[int], budget: Budget) -> tuple[Reason, ...]:
-    """Each write before a read comes before the write that was seen. The cycle, if there is one."""
-    grew = True
-    while grew:
-        grew = False
-        for read in reads:
-            budget.spend()
-            write = one.seen.source[read]
-            if write is None:
-                continue
-            for other in list_bits(_others(one, order, read, write) & ~order.pasts[write]):
-                grew = True
-                cycle = _put_before(one, order, other, write, read)
-                if cycle:
-                    return cycle
-    return ()
-
-
-def _put_before(
-    one: _History, order: Relation, other: int, write: int | None, read: int
-) -> tuple[Reason, ...]:
-    if write is None:
-        return ()
-    because = f"{one.name(read)} follows {one.name(other)} but read from {one.name(write)}"
-    one.readers[one.ids(other, write)] = one.operations[read].id
-    return order.add(other, write, "ww", one.ids(other, write), because)
+def _explain_missed_write(one: _History, missed: int, read: int) -> Violated:
+    source = one.seen.source[read]
+    to_read = one.causal_order.find_path(missed, read)
+    if source is None:
+        says = f"{_saw_initial(one, read)} {one.name(missed)} is in its causal past."
+        return explain_edges(one.seen, "WriteCOInitRead", says, to_read)
+    says = (
+        f"{one.name(read)} read from {one.name(source)}, although the later write"
+        f" {one.name(missed)} is in the read's causal past."
+    )
+    steps = [*one.causal_order.find_path(source, missed), *to_read]
+    return explain_edges(one.seen, "WriteCORead", says, steps)
 
 
 def _saw_initial(one: _History, read: int) -> str:
     return f"{one.name(read)} returned the initial value, although"
 
 
-def _violated(one: _History, anomaly: str, says: str, reasons: tuple[Reason, ...]) -> Violated:
-    known = {o.id: number for number, o in enumerate(one.operations)}
-    steps = tuple(
-        f"{one.name(known[r.before])} comes before {one.name(known[r.after])}, because {r.because}."
-        for r in reasons
-        if isinstance(r.before, int) and isinstance(r.after, int)
-    )
-    involved = dict.fromkeys(x for r in reasons for x in (r.before, r.after))
-    involved |= dict.fromkeys(one.readers[r.before, r.after] for r in reasons if r.kind == "ww")
-    return Violated(anomaly, (says, *steps), reasons, tuple(involved))
+# ---------------------------------------------------------------- one order of the writes
+
+
+def _convergent(one: _History, budget: Budget) -> Verdict:
+    """Reorder the sequence until each read returns the last of the writes in its causal past."""
+    found = _causal(one, budget)
+    if not isinstance(found, Holds):
+        return found
+    order = Precedence(base=one.causal_order)
+    positions = one.positions
+    while True:
+        budget.spend()
+        stale = polled(one.group_stale_reads(positions))
+        forced = [edge for reads in stale for edge in _list_misplaced(one, reads, positions)]
+        if not forced:
+            return Holds()
+        order.add(forced)
+        try:
+            positions = order.sort(positions)
+        except Cycle as cycle:
+            says = "No single order of the writes explains every read."
+            return explain_edges(one.seen, "CyclicCF", says, cycle.edges)
+
+
+def _list_misplaced(
+    one: _History, reads: list[int], positions: Mapping[int, int]
+) -> Iterator[Edge]:
+    """Yield edges to the common source of some reads, from the writes in their past that stand after it."""
+    source, key = one.seen.source[reads[0]], one.get_key(reads[0])
+    if source is None:
+        return  # the history is causal, so they have no write in their past
+    searched: set[int] = set()
+
+    def is_rival(number: int) -> bool:
+        return one.seen.is_write(number) and one.get_key(number) == key
+
+    def is_new(number: int) -> bool:
+        return positions[number] > positions[source] and number not in searched
+
+    for read in reads:
+        # The past of a rival moves with it.
+        past = one.causal_order.list_past([read], lambda n: is_new(n) and not is_rival(n))
+        for number in sorted(past):
+            if is_new(number) and is_rival(number):
+                yield _put_before(number, source, read)
+        searched |= past
+
+
+# ---------------------------------------------------------------- one order for each session
+
+
+def _memory(one: _History, budget: Budget) -> Verdict:
+    found = _causal(one, budget)
+    if not isinstance(found, Holds):
+        return found
+    views = one.seen.lanes
+    return _check_views(one, one.causal_order, views, budget, "CyclicHB", "WriteHBInitRead")
+
+
+def _pram(one: _History, budget: Budget) -> Verdict:
+    views = one.seen.lanes
+    return _check_views(one, one.session_order, views, budget, "CyclicView", "WriteBeforeInitRead")
+
+
+def check_views(
+    seen: Seen, base: Precedence, views: _Views, budget: Budget, anomaly: str
+) -> Verdict:
+    """Check that for each view, some total order that extends `base` explains its reads.
+
+    A view is a sequence of operations of one session. The causal order must imply `base`.
+    """
+    return _check_views(_History(seen), base, views, budget, anomaly, anomaly)
+
+
+def _check_views(
+    one: _History, base: Precedence, views: _Views, budget: Budget, cyclic: str, initial: str
+) -> Verdict:
+    """See `check_views`. `cyclic` and `initial` name the two anomalies."""
+    stale = {read for reads in one.group_stale_reads(one.positions) for read in reads}
+    for lane in views:
+        if not one.cycle and stale.isdisjoint(lane):
+            continue
+        budget.spend()
+        reads = [number for number in lane if number in one.seen.source]
+        view = _View(one, base, reads)
+        try:
+            view.order.sort(reads)
+        except Cycle as cycle:
+            session = words.value(one.seen.operations[lane[0]].session)
+            says = f"No single order explains the reads of session {session}."
+            return explain_edges(one.seen, cyclic, says, cycle.edges)
+        if view.before_initial:
+            write, read = view.before_initial
+            says = f"{_saw_initial(one, read)} {one.name(write)} comes before it."
+            return explain_edges(one.seen, initial, says, view.order.find_path(write, read))
+    return Holds()
+
+
+class _View:
+    """The order that one session's reads force: each write before a read is before the write that it saw.
+
+    The *deadline* of an operation is the place of the first read that it must precede. The edges that a read
+    forces join operations that already precede it, so they matter only to earlier reads. One pass from the
+    last read to the first therefore finds all.
+    """
+
+    def __init__(self, one: _History, base: Precedence, reads: Sequence[int]) -> None:
+        self._history = one
+        self.order = Precedence(_list_session_edges(pairwise(reads)), base)
+        self.order.add(_list_read_edges(one.seen, reads))
+        #: A write that must precede a read of its key's initial value, and that read.
+        self.before_initial: tuple[int, int] | None = None
+        self._deadlines: dict[int, int] = {}
+        #: For each key, a heap of its writes with their negated deadlines. An entry may be outdated.
+        self._writes: dict[Value, list[tuple[int, int]]] = {}
+
+        previous_places = []
+        last_places: dict[Value, int] = {}
+        for place, read in enumerate(polled(reads)):
+            self._advance(read, place)
+            previous_places.append(last_places.get(one.get_key(read), -1))
+            last_places[one.get_key(read)] = place
+
+        for place in polled(reversed(range(len(reads)))):
+            previous = previous_places[place]
+            rivals = self._pop_writes(one.get_key(reads[place]), range(previous + 1, place + 1))
+            # The source of the key's previous read stands for all writes that are due by then.
+            if previous >= 0 and (earlier := one.seen.source[reads[previous]]) is not None:
+                rivals.append(earlier)
+            self._overwrite(rivals, reads[place])
+
+    def _advance(self, last: int, deadline: int) -> None:
+        """Give an operation and its past a deadline, unless they have an earlier one."""
+        waiting = [last]
+        while waiting:
+            number = waiting.pop()
+            if self._deadlines.get(number, deadline + 1) <= deadline:
+                continue
+            self._deadlines[number] = deadline
+            if number >= 0 and self._history.seen.is_write(number):
+                writes = self._writes.setdefault(self._history.get_key(number), [])
+                heappush(writes, (-deadline, number))
+            waiting += [edge.before for edge in self.order.list_edges_into(number)]
+
+    def _pop_writes(self, key: Value, deadlines: range) -> list[int]:
+        """Return the writes of a key that have some deadlines, and forget those that have later ones."""
+        writes = self._writes.get(key, [])
+        due = []
+        while writes and -writes[0][0] >= deadlines.start:
+            negated, write = heappop(writes)
+            if -negated in deadlines and -negated == self._deadlines[write]:
+                due.append(write)
+        return due
+
+    def _overwrite(self, rivals: Collection[int], read: int) -> None:
+        """Put some writes that precede a read before the write that it saw."""
+        source = self._history.seen.source[read]
+        for rival in rivals:
+            if source is None:
+                self.before_initial = rival, read
+            elif rival != source:
+                self.order.add([_put_before(rival, source, read)])
+                self._advance(rival, self._deadlines[source])

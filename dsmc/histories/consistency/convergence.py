@@ -11,6 +11,9 @@ from dsmc.histories.model import Operation, Operations, Status, Value
 from dsmc.histories.objects import Specification
 from dsmc.histories.verdict import Holds, Undecided, Verdict
 
+#: An object without one of these functions has nothing that could converge.
+READS = frozenset({"read", "get", "contains"})
+
 
 def convergent(history: Operations, spec: Specification, budget: Budget) -> Verdict:
     """Once all updates are over, does each session read the same?"""

@@ -30,13 +30,16 @@ def for_some_source(
     if not isinstance(found, Readings):
         return found
     try:
-        likeliest = judge(found.seen({read: alike[:1] for read, alike in found.sources.items()}))
+        likeliest = judge(found.seen(found.list_sources(most=1)))
     except Exhausted as limit:
         return Undecided(f"{limit}")
     if found.are_told or isinstance(likeliest, Holds):
         return likeliest
     try:
-        verdict = _Search(found, Budget(min(_SECONDS, budget.left / 10)), judge).run(found.sources)
+        if sum(candidates.count_sources() for candidates in found.candidates) > _MOST:
+            raise Exhausted
+        search = _Search(found, Budget(min(_SECONDS, budget.left / 10)), judge)
+        verdict = search.run(found.list_sources())
     except Exhausted:
         return Undecided(
             "values were written more than once, and the reads have too many possible sources"

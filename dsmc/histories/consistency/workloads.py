@@ -12,13 +12,13 @@ from typing import Any
 
 from dsmc.histories import words
 from dsmc.histories.formats.elle import READS, is_transaction
-from dsmc.histories.formats.mistakes import reject_operation
+from dsmc.histories.formats.mistakes import refuse_all, reject_operation
 from dsmc.histories.linearization.counters import Bounds
 from dsmc.histories.linearization.linearizable import by_object
 from dsmc.histories.model import UNOBSERVED, Operation, Operations, Status, Value
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 
-_Decide = Callable[[Operations], Verdict]
+_Decide = Callable[..., Verdict]
 
 
 def _accept(*functions: str) -> Callable[[_Decide], _Decide]:
@@ -26,12 +26,12 @@ def _accept(*functions: str) -> Callable[[_Decide], _Decide]:
 
     def decorate(decide: _Decide) -> _Decide:
         @functools.wraps(decide)
-        def check(history: Operations) -> Verdict:
+        def check(history: Operations, *options: object) -> Verdict:
             for one in history.operations:
                 if one.f not in functions:
                     message = f"`{decide.__name__}` does not support the operation `{one.f}`"
                     reject_operation(one, message, f"it supports {', '.join(functions)}")
-            return decide(history)
+            return decide(history, *options)
 
         return check
 
@@ -42,9 +42,9 @@ def _each_object(decide: _Decide) -> _Decide:
     """Judges a history by its objects: one that is broken counts before one that is undecided."""
 
     @functools.wraps(decide)
-    def judged(history: Operations) -> Verdict:
+    def judged(history: Operations, *options: object) -> Verdict:
         groups = by_object(history.operations) or {None: []}
-        found = {one: decide(Operations(tuple(group))) for one, group in groups.items()}
+        found = {one: decide(Operations(tuple(group)), *options) for one, group in groups.items()}
         open_ = (_of(one, why) for one, why in found.items() if isinstance(why, Undecided))
         broken = (one for one in found.values() if isinstance(one, Violated))
         return next(broken, None) or next(open_, None) or _all_hold(found.values())
@@ -86,14 +86,19 @@ def counter_bounds(history: Operations) -> Verdict:
 
 
 def _number(one: Operation, value: Value) -> Any:
-    """An exact number. A float counts as the decimal that was printed, so sums are not rounded."""
-    if isinstance(value, float) and isfinite(value):
-        return Fraction(repr(value))
-    if not isinstance(value, int | Fraction):
+    exact = _make_exact(value)
+    if exact is None:
         reject_operation(
             one, f"{words.named(one)} has {words.value(value)} where a number is expected"
         )
-    return value
+    return exact
+
+
+def _make_exact(value: Value) -> int | Fraction | None:
+    """An exact number, or None. A float counts as the decimal that was printed, so sums are not rounded."""
+    if isinstance(value, float) and isfinite(value):
+        return Fraction(repr(value))
+    return value if isinstance(value, int | Fraction) else None
 
 
 # ---------------------------------------------------------------- set
@@ -144,20 +149,37 @@ def _elements(read: Operation) -> Iterable[Value]:
 
 @_accept("transfer", "read")
 @_each_object
-def constant_total(history: Operations) -> Verdict:
-    """Do all reads of all accounts have one total?"""
-    first: Operation | None = None
-    for read in _reads(history):
+def constant_total(history: Operations, opening: Fraction | None = None) -> Verdict:
+    """Does each read of all accounts have the opening total? Without one, do all have the same total?"""
+    reads = _reads(history)
+    for read in reads:
         if missing := _find_nil_balance(read):
             return missing
-        first = first or read
-        total, expected = (sum(_accounts(one).values()) for one in (read, first))
+        total = sum(_accounts(read).values())
+        expected = sum(_accounts(reads[0]).values()) if opening is None else opening
         if total != expected:
-            seen = words.value(read.result)
-            says = f"#{first.id} saw a total of {words.value(expected)},"
-            says += f" but #{read.id} saw {words.value(total)}: {seen}."
-            return Violated("changed total", (says,), (), (first.id, read.id))
-    return Holds() if first is not None else Undecided("no read of the accounts succeeded")
+            origin = f"#{reads[0].id} saw" if opening is None else "The accounts opened with"
+            says = f"{origin} a total of {words.value(expected)},"
+            says += f" but #{read.id} saw {words.value(total)}: {words.value(read.result)}."
+            involved = (reads[0].id, read.id) if opening is None else (read.id,)
+            return Violated("changed total", (says,), (), involved)
+    if not reads:
+        return Undecided("no read of the accounts succeeded")
+    if opening is None and len(reads) == 1:
+        return Undecided(
+            "it is vacuous, since only one read succeeded; give the opening total with --initial"
+        )
+    return Holds()
+
+
+def add_up_opening(initial: Value) -> Fraction:
+    """Return the opening total, given itself or a map from accounts to balances. Raises `Mistakes`."""
+    balances = list(initial.values()) if isinstance(initial, Mapping) else [initial]
+    exact = [_make_exact(balance) for balance in balances]
+    if None in exact:
+        help = "give a total such as 100, or the balances, such as '{0 100, 1 0}'"
+        refuse_all(f"a bank cannot open with {words.value(initial)}", help)
+    return sum(filter(None, exact), Fraction())
 
 
 @_accept("transfer", "read")

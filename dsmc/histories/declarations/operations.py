@@ -181,7 +181,10 @@ DECLARATIONS = (
         "no_lost_adds",
         "The last read of a set contains every acknowledged element, and only attempted ones",
     ),
-    _workload("constant_total", "All reads of a bank's accounts have the same total"),
+    _workload(
+        "constant_total",
+        "All reads of a bank's accounts have the opening total, or without --initial the same total",
+    ),
     _workload("nonnegative", "No read shows a negative balance"),
     _workload(
         "no_long_fork",

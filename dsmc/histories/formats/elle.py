@@ -11,6 +11,7 @@ from typing import Any
 
 from dsmc.base.limits import polled
 from dsmc.base.source import Source
+from dsmc.histories.formats.fields import Ids
 from dsmc.histories.formats.jepsen import Call, Event, reject_mismatch, require_value
 from dsmc.histories.formats.mistakes import refuse, span_line
 from dsmc.histories.model import (
@@ -55,13 +56,13 @@ def is_transaction(value: Any, words: Collection[str] = WORDS) -> bool:
     )
 
 
-def merge_accesses(source: Source, call: Call, invoked: Any, completed: Any) -> Rows:
+def merge_accesses(source: Source, call: Call, invoked: Any, completed: Any, keys: Ids) -> Rows:
     """The `(f, key, value)` rows of a call from its two values, which must agree."""
-    requested = _parse_rows(source, call.event, invoked)
+    requested = _parse_rows(source, call.event, invoked, keys)
     completion = call.completion
     if completion is None or (call.status is not Status.OK and not is_transaction(completed)):
         return requested
-    returned = _parse_rows(source, completion, completed)
+    returned = _parse_rows(source, completion, completed, keys)
     if call.status is Status.OK and any(
         row[0] in READS and (completed is None or len(row) < 3) for row in completed or requested
     ):
@@ -77,10 +78,10 @@ def merge_accesses(source: Source, call: Call, invoked: Any, completed: Any) -> 
     return requested if is_partial else returned
 
 
-def _parse_rows(source: Source, event: Event, value: Any) -> Rows:
+def _parse_rows(source: Source, event: Event, value: Any, keys: Ids) -> Rows:
     if value is not None and not is_transaction(value):
         refuse(source, event.at, "expected a transaction: a list of accesses", _SHAPE)
-    return tuple(row if len(row) == 3 else (row[0], row[1], None) for row in value or ())
+    return tuple((f, keys.read(key), rest[0] if rest else None) for f, key, *rest in value or ())
 
 
 def _match(requested: Rows, returned: Rows) -> bool:
@@ -106,17 +107,18 @@ class _Reader:
     def __init__(self, source: Source, lists: bool) -> None:
         self._source = source
         self._lists = lists
+        self._keys = Ids()
 
     def transaction(self, call: Call, number: int) -> Transaction:
         event = call.completion or call.event
-        rows = merge_accesses(self._source, call, call.event.value, event.value)
+        rows = merge_accesses(self._source, call, call.event.value, event.value, self._keys)
         if not rows and event.value != () and call.status is not Status.FAIL:
             if call.event.f not in ("txn", ""):
                 refuse(
                     self._source, call.event.at, f"`{call.event.f}` is not a transaction", _SHAPE
                 )
             require_value(self._source, call.event)
-        scope = call.key
+        scope = self._keys.read(call.key)
         accesses = [
             self._access(event.at, f, key if scope is None else (scope, key), value)
             for f, key, value in rows

@@ -17,11 +17,12 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.escaping import show_controls
 from dsmc.base.line_errors import BAD_TIME, LineError, quote
 from dsmc.base.source import Source
-from dsmc.base.timestamps import DEFAULT_DATE, count_nanoseconds, find_divisor, parse_nanoseconds
+from dsmc.base.timestamps import count_nanoseconds, find_divisor
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.model import FAILURES, METHODS, NOUNS, Event, Events
 from dsmc.histories.formats import jsons
 from dsmc.histories.formats.edn import DEEPEST, Map
+from dsmc.histories.formats.fields import Ids, parse_date
 from dsmc.histories.formats.json_lines import ANNOTATIONS
 from dsmc.histories.formats.mistakes import UNFIT, UNREADABLE, refuse, span_line
 from dsmc.histories.model import Name, Truth, Value
@@ -88,8 +89,7 @@ class _Reader:
         self._down: set[Value] = set()
         self._nodes: dict[Value, None] = {}
         self._names: dict[str | int, Name] = {}
-        #: The first spelling of each id, by its text: `17` and `"17"` are one saga.
-        self._ids: dict[str, Value] = {}
+        self._ids = Ids()
         self._messages: dict[Value, Value] = {}
         self._sent: set[tuple[Value, Value]] = set()
         self._clock = _Clock(source)
@@ -165,9 +165,10 @@ class _Reader:
     def _read_id(self, value: Any) -> Value:
         if value is None:
             return None
-        if type(value) not in (str, int):
+        is_whole = isinstance(value, float) and value.is_integer()
+        if type(value) not in (str, int) and not is_whole:
             value = json.dumps(value, sort_keys=True)
-        return self._ids.setdefault(str(value), value)
+        return self._ids.read(value)
 
     def _read_argument(self, method: str, argument: Any) -> Value:
         if method == "begin":
@@ -184,7 +185,8 @@ class _Reader:
             message = _freeze(argument)
             return self._messages.setdefault(message, message)
         if not isinstance(argument, bool):
-            problem = f"`{method}` takes true or false, but has {quote(argument)}"
+            kind = "the text " if isinstance(argument, str) else ""
+            problem = f"`{method}` takes true or false, but has {kind}{quote(argument)}"
             raise LineError(UNFIT, problem, _describe_argument(method))
         return argument
 
@@ -290,7 +292,7 @@ class _Clock:
             time = count_nanoseconds(str(exact))
         else:
             notation = 0
-            time = _parse_timestamp(value)
+            time = parse_date(value)
 
         is_far = self._last is not None and abs(time - self._last) > _FARTHEST
         has_same_unit = notation != 0 and notation == self._notation
@@ -300,21 +302,3 @@ class _Clock:
         self._last = time
         self._notation = notation
         return time
-
-
-def _parse_timestamp(value: Any) -> int:
-    help = 'write a number of seconds, or a date such as "2025-03-04T05:06:07.250Z"'
-    try:
-        time = parse_nanoseconds(value)
-    except LineError as error:
-        raise LineError(BAD_TIME, error.message, help) from None
-    if _lacks_year(str(value), time / 1e9):
-        raise LineError(BAD_TIME, f"the time {quote(value)} has no year", help)
-    return time
-
-
-def _lacks_year(text: str, seconds: float) -> bool:
-    """Such times jump back when the day or the year changes, and a late event then looks early."""
-    days = (seconds - DEFAULT_DATE.timestamp()) / 86_400
-    is_in_default_year = -1 < days < 367  # in any zone
-    return is_in_default_year and ":" in text and str(DEFAULT_DATE.year) not in text

@@ -17,6 +17,7 @@ from dsmc.base.line_errors import LineError
 from dsmc.base.source import Source
 from dsmc.base.timestamps import parse_nanoseconds
 from dsmc.histories import words
+from dsmc.histories.formats.fields import Ids
 from dsmc.histories.formats.mistakes import refuse
 from dsmc.histories.formats.skipped import Skip, discard
 from dsmc.histories.kinds import NUMBER
@@ -29,7 +30,7 @@ WITH_ARGUMENT = UPDATES | {"contains", "txn"}
 _MAY_HAVE_EFFECT = UPDATES | {"txn", "dequeue", "drain", "acquire", "release", ""}
 NEMESIS = "nemesis"
 """The process that makes the faults: it is no client."""
-_NUMERAL = re.compile(r"[-+]?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")
+NUMERAL = re.compile(r"[-+]?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]{1,3})?")
 
 
 class Event(Frozen):
@@ -80,7 +81,8 @@ def events(source: Source, rows: Iterable[Any], skip: Skip = discard) -> tuple[E
 
     What the nemesis did is no client's. Rows that do not say whose they are, are those of one process.
     """
-    found = [_event(source, row) for row in _flat(rows)]
+    processes = Ids()
+    found = [_event(source, row, processes) for row in _flat(rows)]
     if not found:
         refuse(source, 0, "the history contains no events", _SHAPE)
     for event in polled(found):
@@ -92,11 +94,11 @@ def events(source: Source, rows: Iterable[Any], skip: Skip = discard) -> tuple[E
 _SHAPE = "an event is a map with :type (:invoke, :ok, :fail or :info), :f and :value"
 
 
-def _event(source: Source, row: Any) -> Event:
+def _event(source: Source, row: Any, processes: Ids) -> Event:
     at = getattr(row, "at", 0)
     if not isinstance(row, Mapping) or row.get("type") not in _TYPES:
         refuse(source, at, "expected a history event", _SHAPE)
-    process = row.get("client") if row.get("process") is None else row["process"]
+    process = processes.read(row.get("client") if row.get("process") is None else row["process"])
     return Event(process, str(row["type"]), str(row.get("f") or ""), row.get("value"), row, at)
 
 
@@ -250,7 +252,7 @@ def read_stamp(source: Source, at: int, row: Mapping[str, Any], field: str) -> A
         return value
 
     text = str(value)
-    if _NUMERAL.fullmatch(text.strip()):
+    if NUMERAL.fullmatch(text.strip()):
         return Decimal(text)  # only the order matters, so no unit is guessed
     try:
         nanoseconds = parse_nanoseconds(text)

@@ -1,6 +1,6 @@
 """Our own format: one operation per line, as a JSON object (docs/histories.md).
 
-Its times are any numbers; only their order counts.
+Its times are any numbers, or dates; only their order counts.
 """
 
 from __future__ import annotations
@@ -12,11 +12,13 @@ from operator import itemgetter
 from typing import Any
 
 from dsmc.base.limits import polled
+from dsmc.base.line_errors import LineError
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats import jsons
 from dsmc.histories.formats.edn import Map
-from dsmc.histories.formats.jepsen import WITH_ARGUMENT
+from dsmc.histories.formats.fields import Ids, parse_date
+from dsmc.histories.formats.jepsen import NUMERAL, WITH_ARGUMENT
 from dsmc.histories.formats.mistakes import refuse, span_line
 from dsmc.histories.formats.skipped import Skip, discard
 from dsmc.histories.model import PENDING, Operation, Operations, Status, Value
@@ -32,7 +34,8 @@ ANNOTATIONS = frozenset({
 
 def operations(source: Source, skip: Skip = discard) -> Operations:
     """The operations of a text, in the order of their invocations. Raises `Mistakes`."""
-    rows = [_checked(source, row) for row in polled(jsons.read(source))]
+    clock = _Clock(source)
+    rows = [_checked(source, row, clock) for row in polled(jsons.read(source))]
     for row in rows:
         if row.get("result") is not None and row.get("returned") is None and "status" not in row:
             skip(source, row.at, _UNRETURNED)
@@ -44,14 +47,15 @@ def operations(source: Source, skip: Skip = discard) -> Operations:
         if row.get(key) is not None
     }
     ranks = {time: rank for rank, time in enumerate(polled(sorted(times)))}
-    return Operations(
-        tuple(
-            _operation(id, row, ranks).at(span_line(source, row.at)) for id, row in enumerate(rows)
-        )
-    )
+    sessions, objects = Ids(), Ids()
+    found = []
+    for id, row in enumerate(polled(rows)):
+        names = sessions.read(row["session"]), objects.read(row.get("object"))
+        found.append(_operation(id, *names, row, ranks).at(span_line(source, row.at)))
+    return Operations(tuple(found))
 
 
-def _checked(source: Source, row: Any) -> Map:
+def _checked(source: Source, row: Any, clock: _Clock) -> Map:
     """A row that has what an operation needs."""
     at = getattr(row, "at", 0)
     if not isinstance(row, Map):
@@ -75,7 +79,7 @@ def _checked(source: Source, row: Any) -> Map:
             'an operation with an "error" has no "status"',
             'use "fail" if it had no effect, or "info" if the outcome is unknown',
         )
-    timed = _restore_digits(source, row)
+    timed = clock.read_times(row)
     _check_times(source, at, timed)
     if not isinstance(row["f"], str):
         refuse(source, at, '"f" must be a string', 'it names a function of the object, like "read"')
@@ -86,26 +90,52 @@ def _checked(source: Source, row: Any) -> Map:
     return timed
 
 
-def _restore_digits(source: Source, row: Map) -> Map:
-    """Return the row with its fractional times read exactly.
+class _Clock:
+    """Reads the times of one file, which are all numbers or all dates, since a number may have any unit."""
 
-    A float cannot tell apart the nanoseconds of a Unix time, so two operations would seem to overlap.
-    """
-    times = {key: row.get(key) for key in ("invoked", "returned")}
-    rounded = [key for key, time in times.items() if isinstance(time, float) and isfinite(time)]
-    if not rounded:
-        return row
-    exact = jsons.read_exactly(source, row.at)
-    restored = Map(row | {key: exact[key] for key in rounded})
-    restored.at = row.at
-    return restored
+    def __init__(self, source: Source) -> None:
+        self._source = source
+        self._has_dates: bool | None = None
+
+    def read_times(self, row: Map) -> Map:
+        """Return the row with exact numbers as its times. Raises `Mistakes`."""
+        keys = ("invoked",) if row.get("returned") is None else ("invoked", "returned")
+        timed = Map(row | {key: self._read(row, key) for key in keys})
+        timed.at = row.at
+        return timed
+
+    def _read(self, row: Map, key: str) -> int | Decimal:
+        time = row[key]
+        is_date = isinstance(time, str) and not NUMERAL.fullmatch(time.strip())
+        if self._has_dates is None:
+            self._has_dates = is_date
+        exact = self._convert(row, key, is_date=is_date)
+        if is_date != self._has_dates:
+            message = f"the time {words.value(time)} cannot be compared with the first one"
+            refuse(self._source, row.at, message, "write all times as numbers, or all as dates")
+        return exact
+
+    def _convert(self, row: Map, key: str, *, is_date: bool) -> int | Decimal:
+        time = row[key]
+        if is_date:
+            try:
+                return parse_date(time)
+            except LineError as error:
+                refuse(self._source, row.at, error.message, error.help)
+        if isinstance(time, int):
+            return time
+        if isinstance(time, str):
+            return Decimal(time)
+        if not isinstance(time, float) or not isfinite(time):
+            message = f"{words.value(time)} is not a valid time"
+            refuse(self._source, row.at, message, "times are numbers or dates")
+        # A float ties Unix times that are nanoseconds apart, so two operations would seem to overlap.
+        exact: Decimal = jsons.read_exactly(self._source, row.at)[key]
+        return exact
 
 
 def _check_times(source: Source, at: int, row: Mapping[str, Any]) -> None:
     begin, end = row["invoked"], row.get("returned")
-    for time in (begin,) if end is None else (begin, end):
-        if not isinstance(time, int | Decimal):
-            refuse(source, at, f"{words.value(time)} is not a valid time", "times are numbers")
     if end is not None and end < begin:
         refuse(source, at, "the operation returns before it is invoked", "are the times swapped?")
     if end is None and _status(row) == "ok":
@@ -126,12 +156,14 @@ def _quoted(names: Any) -> str:
     return ", ".join(f'"{name}"' for name in names)
 
 
-def _operation(id: int, row: Mapping[str, Any], ranks: Mapping[Any, int]) -> Operation:
+def _operation(
+    id: int, session: Value, object: Value, row: Mapping[str, Any], ranks: Mapping[Any, int]
+) -> Operation:
     status = Status(_status(row))
     end = None if row.get("returned") is None else ranks[row["returned"]]
     returned, abandoned = (None, end) if status is Status.INFO else (end, None)
     return Operation(
-        id, row["session"], row.get("object"), row["f"], row.get("arg"),
+        id, session, object, row["f"], row.get("arg"),
         _result(row) if status is Status.OK else PENDING, status,
         ranks[row["invoked"]], returned, abandoned=abandoned,
     )  # fmt: skip

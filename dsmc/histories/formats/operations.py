@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Source
 from dsmc.histories import words
 from dsmc.histories.formats import elle
+from dsmc.histories.formats.fields import Ids
 from dsmc.histories.formats.jepsen import (
     UPDATES,
     WITH_ARGUMENT,
@@ -31,8 +32,9 @@ def operations(
 ) -> Operations:
     """The operations of a history; `keyed`: each value is a pair of a key and the value itself."""
     found: list[Operation] = []
+    keys = Ids()
     for call in calls:
-        one = _operation(source, call, len(found), keyed, skip)
+        one = _operation(source, call, len(found), keyed, keys, skip)
         found += _expand_drain(source, call, one) if one.f == "drain" else [one]
     return Operations(tuple(found))
 
@@ -52,7 +54,9 @@ def _expand_drain(source: Source, call: Call, one: Operation) -> list[Operation]
     ]
 
 
-def _operation(source: Source, call: Call, id: int, keyed: bool, skip: Skip) -> Operation:
+def _operation(
+    source: Source, call: Call, id: int, keyed: bool, keys: Ids, skip: Skip
+) -> Operation:
     event, last = call.event, call.completion or call.event
     if call.invoked is None:
         help = "each completion needs an earlier invocation by the same process"
@@ -69,11 +73,12 @@ def _operation(source: Source, call: Call, id: int, keyed: bool, skip: Skip) -> 
     ):
         require_value(source, event)
     object, arg, result = _split_key(source, call, keyed)
+    object = keys.read(object)
     if event.f == "txn":
-        arg, result = _convert_txn(source, call, arg, result, skip)
+        arg, result = _convert_txn(source, call, arg, result, keys, skip)
     elif event.f in _READING:
         if is_ok and arg and elle.is_transaction(arg):  # a read of several keys
-            result = elle.merge_accesses(source, call, arg, result)
+            result = elle.merge_accesses(source, call, arg, result, keys)
         if not is_ok or result == arg:
             arg = None  # Knossos copies the result into the invocation
     elif event.f in UPDATES:
@@ -135,11 +140,11 @@ def _convert_update(source: Source, call: Call, arg: Any, echoed: Any) -> tuple[
 
 
 def _convert_txn(
-    source: Source, call: Call, invoked: Any, completed: Any, skip: Skip
+    source: Source, call: Call, invoked: Any, completed: Any, keys: Ids, skip: Skip
 ) -> tuple[Value, Value]:
     """The argument and result of a multi-register transaction."""
     arg, result = [], []
-    for word, key, value in elle.merge_accesses(source, call, invoked, completed):
+    for word, key, value in elle.merge_accesses(source, call, invoked, completed, keys):
         f = _LONG_NAMES.get(word, str(word))
         is_wildcard = word == "read" and value is None and call.status is Status.OK
         result.append((f, key, UNOBSERVED if is_wildcard else value))

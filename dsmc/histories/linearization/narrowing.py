@@ -16,9 +16,9 @@ from dsmc.histories.objects import ILLEGAL, Specification
 
 #: The slices of a search for looking at every order that gets far. Halving is quicker beyond that.
 _MOST_SLICES = 6
-_SMALL = (
-    100  # operations; the states of larger sets, queues and counters are too costly to enumerate
-)
+#: A slice more is allowed for so many operations. That is enough for a history in which few overlap.
+_OPERATIONS_PER_SLICE = 200
+_SMALL = 100  # operations; the states of larger sets and queues are too costly to enumerate
 
 
 def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budget) -> Stuck:
@@ -26,10 +26,10 @@ def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budge
 
     All orders are looked at if that is quick; otherwise one is shown. Raises `Exhausted`.
     """
-    if spec.name in (*COLLECTIONS, "counter") and len(operations) > _SMALL:
+    if spec.name in COLLECTIONS and len(operations) > _SMALL:
         return _first(spec, operations, budget)
     search = Search(spec, operations, foresight=False)
-    for _ in range(_MOST_SLICES):
+    for _ in range(_MOST_SLICES + len(operations) // _OPERATIONS_PER_SLICE):
         if (found := search.advance(budget)) is not None:
             assert isinstance(found, Stuck)
             return found

@@ -39,9 +39,14 @@ def explain_transactions(history: Transactions, verdict: Violated) -> Violated:
 
 
 def explain_operations(
-    history: Operations, name: str, spec: Specification | None, verdict: Violated, budget: Budget
+    history: Operations,
+    name: str,
+    spec: Specification | None,
+    verdict: Violated,
+    budget: Budget,
+    initial: str | None = None,
 ) -> Violated:
-    """Return the verdict with its explanation. A workload has no `spec`."""
+    """Return the verdict with its explanation. A workload has no `spec`, but may have an `initial` value."""
     explanation = _explain(history.operations, name, spec, verdict)
     groups = by_object(history.operations)
     involved = set(verdict.involved)
@@ -56,7 +61,7 @@ def explain_operations(
         if key in blamed:
             failing[key] = _summarise(name, verdict, explanation)
             continue
-        key_verdict = _check_key(group, name, spec, budget)
+        key_verdict = _check_key(group, name, spec, budget, initial)
         if isinstance(key_verdict, Violated):
             failing[key] = _summarise(name, key_verdict, _explain(group, name, spec, key_verdict))
         elif isinstance(key_verdict, Undecided):
@@ -68,13 +73,17 @@ def explain_operations(
 
 
 def _check_key(
-    group: Sequence[Operation], name: str, spec: Specification | None, budget: Budget
+    group: Sequence[Operation],
+    name: str,
+    spec: Specification | None,
+    budget: Budget,
+    initial: str | None,
 ) -> Verdict:
     """Check one more key. A limit or an unfit operation must not lose the violation that is known."""
     try:
         budget.spend()
         return check.check(
-            Operations((*group,)), name, spec, Budget(min(_KEY_SECONDS, budget.left))
+            Operations((*group,)), name, spec, Budget(min(_KEY_SECONDS, budget.left)), initial
         )
     except (*LIMITS, Mistakes) as error:
         return Undecided(str(error))

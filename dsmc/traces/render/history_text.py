@@ -120,9 +120,12 @@ def summary(findings: Collection[Finding], weaker: Weaker) -> str:
     holding = ", ".join(strongest(findings, weaker)) or "none"
     open_ = ", ".join(undecided(findings))
     broken = refuted_next(findings, weaker)
+    names = {finding.guarantee for finding in findings}
+    skips_sequential = "linearizable" in names and "sequential" not in names
     return (
         f"strongest that hold: {holding}\n"
         + (f"not decided: {open_}\n" if open_ else "")
+        + ("not checked: sequential (-g sequential may take long)\n" if skips_sequential else "")
         + (f"\n{one(broken)}" if broken else "")
     )
 
