@@ -250,6 +250,15 @@ async def test_references_and_rename_across_files(edit, tmp_path):
     assert sorted(uri.rpartition("/")[2] for uri in changes) == ["m.dsm", "s.dsm"]
 
 
+@pytest.mark.parametrize("folders", [["models"], ["checks", ".git"]])
+async def test_a_rename_finds_the_models_without_a_workspace(edit, tmp_path, folders):
+    for folder in ("specs", *folders):
+        (tmp_path / folder).mkdir()
+    (tmp_path / folders[0] / "m.dsm").write_text('model m of "../specs/s.dsm" { const N = 3 }')
+    changes = await edit(mark("< ¦N"), "specs/s.dsm").rename("VOTERS")
+    assert sorted(uri.rpartition("/")[2] for uri in changes) == ["m.dsm", "s.dsm"]
+
+
 @pytest.mark.parametrize(
     ("place", "name"),
     [

@@ -6,6 +6,7 @@ import asyncio
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 
 from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
@@ -35,7 +36,7 @@ from dsmc.cli.lsp.references import (
 )
 from dsmc.cli.lsp.suggestions import complete, describe, explain_word
 from dsmc.cli.lsp.symbols import Symbol, list_declarations
-from dsmc.cli.lsp.users import Index
+from dsmc.cli.lsp.users import Index, find_project
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.syntax.format import format_source
 
@@ -58,7 +59,7 @@ class Server(LanguageServer):
         self.published: dict[str, list[Diagnostic]] = {}
         self.is_shut_down = False
         self._refresh: asyncio.Task[None] | None = None
-        self._index: Index | None = None
+        self._indexes: dict[frozenset[Path], Index] = {}
 
     def supports(self, capability: str) -> bool:
         """Return whether the client has declared a capability for text documents."""
@@ -66,7 +67,7 @@ class Server(LanguageServer):
 
     def rescan(self) -> None:
         """Look for new files in the workspace when they are next needed."""
-        self._index = None
+        self._indexes.clear()
 
     def load(self, uri: str) -> Document:
         """Return the current state of a file. Texts that have not changed are not parsed again."""
@@ -74,10 +75,12 @@ class Server(LanguageServer):
             to_path(file.uri): normalise(file.source)
             for file in self.workspace.text_documents.values()
         }
-        if self._index is None:
-            roots = [*self.workspace.folders, self.workspace.root_uri or ""]
-            self._index = Index({to_path(root) for root in roots if root.startswith("file:")})
-        return Document(to_path(uri), texts, self._index)
+        named = [*self.workspace.folders, self.workspace.root_uri or ""]
+        roots = frozenset(to_path(root) for root in named if root.startswith("file:"))
+        roots = roots or find_project(to_path(uri))
+        if roots not in self._indexes:
+            self._indexes[roots] = Index(roots)
+        return Document(to_path(uri), texts, self._indexes[roots])
 
     def locate(self, uri: str, position: lsp.Position) -> tuple[Document, int]:
         """Return a file and the offset of a position in it."""

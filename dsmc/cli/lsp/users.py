@@ -46,6 +46,17 @@ class Index:
         return self._cache[file][1]
 
 
+def find_project(file: Path) -> frozenset[Path]:
+    """Return the folders with the users of a file, for an editor that names no workspace.
+
+    That is the file's repository, or else the `models` folders beside it and beside its folder.
+    """
+    for folder in file.parents:
+        if (folder / ".git").exists():
+            return frozenset({folder})
+    return frozenset(folder / "models" for folder in file.parents[:2])
+
+
 def _find_references(file: Path, text: str) -> set[Path]:
     return {Path(os.path.normpath(file.parent / name)) for name in _REFERENCE.findall(text)}
 
