@@ -16,6 +16,8 @@ CONTROLS = r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069\ud800-\udfff
 #: `::` at the start of a line and `##[` (GitHub Actions), `##vso[` (Azure), `##teamcity[` and
 #: `section_start:` (GitLab). The second group is the character that completes the marker.
 _RUNNER_COMMAND = r"((?<![^\r\n])[^\S\r\n]*:(?=:)|##\w*(?=\[)|section_(?:start|end)(?=:\d))([:\[])"
+#: Graphviz refuses a quoted string of over 16,384 bytes, but joins several. A character takes up to five.
+_DOT_PART = 3000
 _DOT_ESCAPES = str.maketrans({"&": "&amp;", "\\": "\\\\", '"': '\\"', "\n": "\\l"})
 
 
@@ -49,7 +51,9 @@ def escape_script_json(text: str) -> str:
 @lru_cache(1024)  # the nodes of a graph repeat their attributes
 def escape_dot(text: str) -> str:
     """Return a quoted Graphviz string. A newline ends a left-justified line."""
-    return f'"{show_controls(text).translate(_DOT_ESCAPES)}"'
+    shown = show_controls(text)
+    parts = [shown[start : start + _DOT_PART] for start in range(0, len(shown) or 1, _DOT_PART)]
+    return " + ".join(f'"{part.translate(_DOT_ESCAPES)}"' for part in parts)
 
 
 def escape_markdown(text: str) -> str:

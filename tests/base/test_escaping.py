@@ -54,6 +54,15 @@ def test_dot(text):
 
 
 @pytest.mark.skipif(not shutil.which("dot"), reason="needs Graphviz")
+def test_graphviz_reads_a_long_text():
+    source = f"digraph {{ a [label={escape_dot('&é' * 10_000)}] }}"
+    read = subprocess.run(
+        ["dot", "-Tcanon"], input=source.encode(), capture_output=True, check=True
+    )
+    assert read.stdout.decode().count("é") == 10_000
+
+
+@pytest.mark.skipif(not shutil.which("dot"), reason="needs Graphviz")
 def test_graphviz_draws_the_text():
     source = f"digraph {{ a [label={escape_dot(''.join(SYNTAX) + chr(27))}] }}"
     drawn = subprocess.run(["dot", "-Tsvg"], input=source.encode(), capture_output=True, check=True)
