@@ -5,7 +5,7 @@ from __future__ import annotations
 import pickle
 from collections.abc import Callable, Generator, Iterable
 from itertools import count, islice
-from typing import Any, TypeVar
+from typing import Any, NamedTuple, TypeVar
 
 import ray
 
@@ -16,10 +16,20 @@ T = TypeVar("T")
 R = TypeVar("R")
 
 _CPU: dict[str, Any] = {"num_cpus": 1}
+#: We count them ourselves. If Ray may retry at all, it retries forever after a kill for lack of memory.
+_ATTEMPTS = 3
+
+
+class _Attempt(NamedTuple):
+    """A task that is running, by its place among all tasks."""
+
+    task: int
+    payload: bytes
+    number: int = 1
 
 
 class RayExecutor:
-    """Each task reserves one CPU. Ray runs it again if its worker dies."""
+    """Each task reserves one CPU, and runs again if its worker dies."""
 
     def __init__(self, cluster: Cluster, workers: int) -> None:
         cluster.kill_actors()  # the actors of an earlier search hold the CPUs
@@ -32,10 +42,10 @@ class RayExecutor:
         on_done: Callable[[], object] = lambda: None,
     ) -> Generator[R | WorkerLost, None, None]:
         """See `Executor`."""
-        remote: Any = ray.remote(max_retries=2, **_CPU)(_run_task)
+        remote: Any = ray.remote(max_retries=0, **_CPU)(_run_task)
         waiting = enumerate(tasks)
         interpreter = Interpreter.capture()
-        running: dict[Any, int] = {}
+        running: dict[Any, _Attempt] = {}
         finished: dict[int, bytes | WorkerLost] = {}
         free_node = ""
         try:
@@ -47,12 +57,17 @@ class RayExecutor:
                         if free_node:
                             placed = remote.options(**place_on(free_node) | _CPU)
                         payload = pickle.dumps((function, task))
-                        running[placed.remote(interpreter, payload)] = index
+                        running[placed.remote(interpreter, payload)] = _Attempt(index, payload)
                     if not running:
                         return
                     (reference,) = wait_for(list(running), 1)
                     reply, free_node = _receive(reference)
-                    finished[running.pop(reference)] = reply
+                    attempt = running.pop(reference)
+                    if isinstance(reply, WorkerLost) and attempt.number < _ATTEMPTS:
+                        again = attempt._replace(number=attempt.number + 1)
+                        running[remote.remote(interpreter, attempt.payload)] = again
+                        continue
+                    finished[attempt.task] = reply
                     on_done()
                 reply = finished.pop(turn)
                 yield reply if isinstance(reply, WorkerLost) else unpack_reply(reply)
