@@ -130,7 +130,7 @@ def test_json_keeps_finished_models_after_a_kill(spec):
     process = start(statement, path, "--json", "--no-reductions")
     first, second = json.loads(process.communicate(timeout=60)[0])
     assert (first["model"], first["statistics"]["states"]) == ("a", 10_000)
-    assert (second["model"], second["code"], second["stopped"]) == ("b", "D751", "out of memory")
+    assert (second["model"], second["code"], second["stopped"]) == ("b", "D751", "killed")
     verdicts = {one["name"]: (one["verdict"], one["steps"]) for one in second["properties"]}
     assert verdicts == {"shallow": ("violated", 2), "deep": ("unknown", None)}
     assert process.returncode == 1

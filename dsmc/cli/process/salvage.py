@@ -138,9 +138,9 @@ def _explain(
         message = f"dsmc crashed in native code ({signal.Signals(number).name})"
         help = _REPORT_BUG
     elif number == signal.SIGKILL:
-        stop = Stop(Cause.OUT_OF_MEMORY)
+        stop = "killed"
         code = "D751"
-        message = "the system killed dsmc, probably for lack of memory"
+        message = "the system killed dsmc, probably for lack of memory or at a limit on CPU time"
         help = "set `--max-memory` below the free memory"
     else:
         stop = "killed"
