@@ -7,6 +7,7 @@ import pytest
 from dsmc import load
 from dsmc.checker.details.configuration import evaluate_configuration
 from tests.support.common import ROOT, words
+from tests.support.name_errors import is_corrected
 
 pytestmark = pytest.mark.verdicts
 CLAIMANT = """role Client { var is_refused: bool = false
@@ -20,17 +21,36 @@ var applied: set<Item> = {}
 var has_failed: bool = false
 invariant safe { 2 in applied implies 1 in applied }"""
 FAILS_ONCE = "if not has_failed { has_failed := true; throw }"
+OUTBOX = """role Relay { stable is_sent: bool = false
+  timeout relay when not is_sent { events.publish(0, 1); %s is_sent := true } }
+role Consumer { on events.deliver(_, _, _) { is_handled := true } }
+var is_handled: bool = false
+faults { restart Relay at most 1 }
+quiescent safe { is_handled }"""
 #: For each bug: the product, a design that has it, and the constant without which it goes unnoticed.
 BUGS = {
     "S3 resends": ("S3", CLAIMANT, "RESENDS = false"),
     "Redis resends": ("Redis", CLAIMANT, "RESENDS = false"),
     "librdkafka commits early": (
-        "Kafka",
+        "Kafka with librdkafka",
         """role Consumer { stable is_handled: bool = false
           on events.deliver(_, _, _) { is_handled := true } }
         role Shop { process { await 0 in events.started[0]; events.publish(0, 1) } }
         invariant safe { events.committed[0][0] == 1 implies Consumer.is_handled }""",
         "COMMIT = events.after_deliver",
+    ),
+    "a producer dies with its buffer": (
+        "Kafka with careful librdkafka settings",
+        OUTBOX % "",
+        "BUFFERS = false",
+    ),
+    "one lag makes two reads stale": (
+        "Kubernetes API",
+        """role Client { var is_missing: bool = false
+          process { kv.put(1, 1); let one = kv.get(1); let all = kv.list()
+            is_missing := one == none and all.len == 0 } }
+        invariant safe { not Client.is_missing }""",
+        "STALE_READS = 0",
     ),
     "an item is overtaken": ("RabbitMQ", TWO_UPDATES % (1, FAILS_ONCE), "PREFETCH = false"),
     "two consumers keep no order": ("RabbitMQ", TWO_UPDATES % (2, "skip"), "PREFETCH = false"),
@@ -74,6 +94,31 @@ def test_one_consumer_that_never_fails_keeps_the_order(checked):
     assert words(checked(text))["safe"] == "holds"
 
 
+CAREFUL_KAFKA = "Kafka with careful librdkafka settings"
+
+
+def test_a_producer_that_flushes_loses_nothing(checked):
+    text = write_spec(read_declarations()[CAREFUL_KAFKA], OUTBOX % "events.flush();")
+    assert words(checked(text))["safe"] == "holds"
+
+
+def test_a_consumer_that_stores_offsets_later_commits_nothing_at_a_throw(checked):
+    design = f"""role Shop {{ on start {{ events.publish(0, 1) }} }}
+    role Consumer {{ on events.deliver(_, _, _) {{ {FAILS_ONCE}; is_handled := true }} }}
+    var has_failed: bool = false
+    var is_handled: bool = false
+    quiescent safe {{ is_handled }}"""
+    assert words(checked(write_spec(read_declarations()[CAREFUL_KAFKA], design)))["safe"] == "holds"
+
+
+def test_a_lag_ends(checked):
+    design = """role Client { var has_seen: bool = false
+      process { kv.put(1, 1); while not has_seen { has_seen := kv.get(1) != none } } }
+    ltl safe { eventually Client.has_seen }"""
+    declaration = "use kv: Store<Key, Value> { const STALE_READS = 1 }"
+    assert words(checked(write_spec(declaration, design)))["safe"] == "holds"
+
+
 #: The least that a spec needs to use each instance of the table.
 USERS = {
     "db": "role Client { process { db.read(1) } }",
@@ -89,7 +134,7 @@ USERS = {
 
 def test_every_declaration_compiles(lowered):
     declarations = read_declarations()
-    assert len(declarations) == 9
+    assert len(declarations) == 15
     for declaration in declarations.values():
         instance = re.match(r"use (\w+)", declaration)[1]
         assert lowered(write_spec(declaration, USERS[instance])).actions
@@ -119,3 +164,19 @@ def test_a_report_names_the_handler_that_runs_once_at_a_time(spec, code, guarant
     caveats = evaluate_configuration(job).list_caveats()
     assert any("`on Like` of Web once at a time" in caveat for caveat in caveats) == is_stated
     assert any("once at a time" in caveat for caveat in caveats) == is_stated
+
+
+@pytest.mark.parametrize(
+    ("product", "faults", "corrected"),
+    [
+        ("Kubernetes API", "", ["one-stale-read"]),
+        ("etcd", "", []),
+        (CAREFUL_KAFKA, "faults { duplicate events at most 1 }", ["unrepeated-item"]),
+        (CAREFUL_KAFKA, "", []),
+    ],
+)
+def test_an_older_proof_that_may_be_wrong_is_not_reused(spec, product, faults, corrected):
+    declaration = read_declarations()[product]
+    path = spec(write_spec(declaration, f"{USERS[declaration.split()[1][:-1]]}\n{faults}"))
+    names = ("one-stale-read", "unrepeated-item")
+    assert [name for name in names if is_corrected(path, name)] == corrected

@@ -70,13 +70,14 @@ CLAIMS = {
         "const STALE_READS = 1",
         """role A {
           var stale: 0..2
+          var lags_again: bool
           process {
             kv.put(1, 1); assert kv.get(1, kv.latest) == some(1)
-            while stale < 2 { if 1 in kv.list() { break }; stale += 1 }
+            while stale < 2 { if 1 in kv.list() { lags_again := kv.get(1) == none; break }; stale += 1 }
           }
         }
-        reachable misses_own_write { A.stale == 1 }
-        invariant is_limited { A.stale < 2 }""",
+        reachable misses_own_write_twice { A.stale == 2 }
+        invariant is_limited { A.lags_again implies A.stale == 0 }""",
     ),
     "listing without a snapshot": (
         "const SNAPSHOT_LISTS = false",

@@ -136,6 +136,11 @@ class _Queue:
             if entry := self._find_ready(values[0]):
                 entry.item.lost = step.number
                 self._entries.remove(entry)
+        elif operation.sense is Sense.DUPLICATE and self._partitions:
+            value, partition = values
+            items = self._partitions[str(partition)]
+            # The copy has an offset of its own, but is drawn as the same item.
+            items += [item for item in items if str(item.value) == str(value)][-1:]
         elif operation.sense in (Sense.ACKNOWLEDGE, Sense.REQUEUE, Sense.DUPLICATE) and values:
             self._settle(operation, step, lane)
         return True

@@ -713,4 +713,14 @@ CORRECTIONS: tuple[Correction, ...] = (
         "a crash could not keep some unsynced elements of a set or bag, and lose others",
         affected_faults.tears_elements,
     ),
+    Correction(
+        "one-stale-read",
+        "one lag of a cache made only one read of a `Store` stale",
+        lambda job, _: enables_constant(job, "store", "STALE_READS"),
+    ),
+    Correction(
+        "unrepeated-item",
+        "the fault `duplicate` did not write an item of a `Topic` twice",
+        affected_components.duplicates_topic,
+    ),
 )

@@ -65,6 +65,11 @@ def duplicates_items(job: Job, system: System) -> bool:
     return uses_library(job, "queue") and Construct.DUPLICATION in constructs
 
 
+def duplicates_topic(job: Job, _: System) -> bool:
+    """Return whether a spec has a `Topic` and the fault `duplicate`, which once did not apply to it."""
+    return uses_library(job, "topic") and has_fault(job, "duplicate")
+
+
 def may_starve_component(job: Job, system: System) -> bool:
     """Return whether liveness is checked while one role receives the messages of several components.
 
