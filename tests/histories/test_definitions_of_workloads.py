@@ -22,6 +22,8 @@ def draw_calls(rng, name, *, adds):
     """Draw a run on a counter, add a final read, and give the reads the workload's results."""
     events = draw_events(rng, OBJECTS["counter"])
     events += Event(2, "restart"), Event(2, "begin", "read"), Event(2, "end", "read")
+    if name == "constant_total":  # a single read is compared with nothing
+        events += Event(2, "begin", "read"), Event(2, "end", "read")
     calls = [call for call in list_calls(events) if adds or call.method == "read"]
     draw_result, _ = WORKLOADS[name]
     return [c._replace(result=draw_result(rng)) if c.method == "read" else c for c in calls]
