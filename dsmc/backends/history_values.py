@@ -49,6 +49,9 @@ def build_event(
         destinations = values[1] if len(values) > 1 else None
         assert isinstance(destinations, frozenset | None)
         return HistoryEvent(kind, (node, thread), key, method, values[0], destinations)
+    if history.id_type and kind == "does":
+        is_yes, transaction = values
+        return HistoryEvent(kind, (node, thread), transaction, method, is_yes)
     of, by_key = None, history.object == "kv"
     method = _OF_A_KEY.get(method, method) if by_key else method
     if by_key and kind == "begin":

@@ -57,10 +57,7 @@ def choose_observer(observer: Observer, build_machine: MachineBuilder) -> Rememb
         case "broadcast":
             return _observe_broadcast(observer)
         case "commit":
-            from dsmc.histories.observing.commitment import AtomicCommit
-
-            promise = observer.promise
-            return AtomicCommit(map(Name, observer.members), promise.words, promise.guarantee)
+            return _observe_commit(observer)
         case "saga":
             return _observe_saga(observer.history, observer.promise)
         case "replicas":
@@ -88,6 +85,14 @@ def _observe_broadcast(observer: Observer) -> Remembers:
         keeps_deliveries=not is_refutation,
     )
     return PerKey(whole) if PER_KEY in promise.words else whole
+
+
+def _observe_commit(observer: Observer) -> Remembers:
+    from dsmc.histories.observing.commitment import AtomicCommit, PerTransaction
+
+    promise = observer.promise
+    single = AtomicCommit(map(Name, observer.members), promise.words, promise.guarantee)
+    return PerTransaction(single) if observer.history.id_type else single
 
 
 def _observe_replicas(observer: Observer) -> Remembers:

@@ -16,7 +16,7 @@ def list_clauses(promise: Promise, history: History) -> list[Clause]:
     clauses = list(CLAUSES.get((subject, parts[0].name), ()))
     if chosen := {part.title for part in parts if part.variant}:
         clauses = [clause for clause in clauses if clause.title in chosen]
-    if ANY_ORDER in promise.words:
+    if ANY_ORDER in promise.words and SAGA_ORDER in clauses:
         clauses.remove(SAGA_ORDER)
     return clauses
 

@@ -21,7 +21,7 @@ WALKS = 2_000 if is_many_profile() else 80
 WEIGHTS = {"post": 1, "take": 4}
 
 
-@pytest.mark.not_in_ci(but=["commit", "replicas"])
+@pytest.mark.not_in_ci(but=["commit", "commit with ids", "replicas"])
 @pytest.mark.parametrize("name", SETTINGS)
 def test_observers_and_monitors_follow_the_definitions(name):
     """A walk mostly avoids violating one guarantee, so that it reaches the cases that only others forbid."""
@@ -81,7 +81,7 @@ def test_observers_and_monitors_follow_the_definitions(name):
                 is_defined = promise.guarantee != "causal_order" or not has_early_delivery(history)
                 assert not is_defined or (number in found) == (number in expected), context
                 assert number in alarms or number not in found, context
-                if is_regular and name != "commit":
+                if is_regular and "commit" not in name:
                     assert (number in alarms) == (number in found), context
                 seen.add((number, number in found))
             assert_implications({system.properties[n].name for n in found}, promises.values())

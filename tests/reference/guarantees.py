@@ -505,7 +505,20 @@ def is_unanimous(recorder, record):
     return all(set(votes.get(node, ())) == {True} for node in recorder.types[0].values)
 
 
+def for_each_transaction(rule):
+    """Apply a rule of one transaction to each of those that a history with ids has, with all failures."""
+
+    def judge(recorder, record, more):
+        if not (recorder.has_indices or record.by_id):
+            return rule(recorder, record, more)
+        failures = {"crashed": record.crashed, "has_fault": record.has_fault}
+        return all(rule(recorder, own._replace(**failures), more) for _, own in record.by_id)
+
+    return judge
+
+
 @ALWAYS(("commit", "atomic_commit"))
+@for_each_transaction
 def is_atomic_commit(recorder, record, variants):
     votes, decisions = list_events(record, "vote"), list_events(record, "decide")
     made = set().union(*decisions.values())
@@ -524,13 +537,16 @@ def is_atomic_decision(recorder, record, variants):
     return is_atomic_commit(recorder, record, ("ac1", "ac2", "ac4"))
 
 
-@AT_REST(("commit", "atomic_commit"))
 def has_decided(recorder, record, correct):
     decisions = list_events(record, "decide")
     return all(decisions.get(node) for node in recorder.types[0].values if node in correct)
 
 
+AT_REST(("commit", "atomic_commit"))(for_each_transaction(has_decided))
+
+
 @AT_REST(("commit", "no_blocking"))
+@for_each_transaction
 def is_unblocked(recorder, record, correct):
     votes = list_events(record, "vote")
     return has_decided(recorder, record, {node for node in correct if True in votes.get(node, ())})

@@ -423,6 +423,8 @@ class EventRecord(NamedTuple):
     #: For `available` of transactions and replicas; see `OperationRecord` for `contacts`.
     requests: Any = None
     contacts: frozenset = frozenset()
+    #: (id, record) for each transaction of a commit history with ids.
+    by_id: frozenset = frozenset()
 
     def add(self, owner, event):
         logs = dict(self.logs)
@@ -552,7 +554,15 @@ class Events(Recorder):
         return record.add(None, (owner, name, *values))
 
     def add(self, run, index, name, values, to=None):
-        record, owner = self.get(run.state), (run.node, run.thread or 0)
+        record = self.get(run.state)
+        if self.kind != "commit" or index is None:
+            return self.extend(record, run, index, name, values, to)
+        by_id = dict(record.by_id)
+        by_id[index] = self.extend(by_id.get(index, EventRecord()), run, None, name, values)
+        return record._replace(by_id=frozenset(by_id.items()))
+
+    def extend(self, record, run, index, name, values, to=None):
+        owner = (run.node, run.thread or 0)
         if name == "recover":
             return self.add_recovery(record, run.node, values[0])
         if index is not None:

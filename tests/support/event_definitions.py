@@ -157,6 +157,17 @@ def is_complete_commit(history, group, name, words):
     return all(list_values(history, "decide", node) for node in correct)
 
 
+def for_each_transaction(definition):
+    """Return a definition for events whose `to` is the id of a transaction. Failures belong to all."""
+
+    def judge(history, group, name, words):
+        ids = {e.to for e in history if e.name in ("vote", "decide")}
+        parts = ([e for e in history if e.to in (id, None)] for id in ids)
+        return all(definition(part, group, name, words) for part in parts)
+
+    return judge
+
+
 # ---------------------------------------------------------------- replicas
 
 

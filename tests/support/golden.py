@@ -31,6 +31,7 @@ FORMATS = ("txt", "svg", "dot", "json")
 #: The caption of each `SPEC/MODEL/PROPERTY` that is stored in every format.
 GALLERY = {
     "causal_chat/bug/causal_order": "An answer is shown before its question.",
+    "two_transactions/bug/atomicity": "A vote on one transaction completes another.",
     "atomic_commit/bug/atomic_commit": "A restarted coordinator aborts what it had committed.",
     "trip_saga/bug/all_or_compensated": "A cancellation overtakes its booking.",
     "order_saga/bug/all_or_compensated_at_rest": "A lost refund request is never repeated.",

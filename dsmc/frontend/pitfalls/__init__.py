@@ -28,19 +28,38 @@ from dsmc.frontend.pitfalls import (
     threads,
 )
 from dsmc.frontend.pitfalls.suspect import Suspect
+from dsmc.ir import stmt as s
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify_block
+from dsmc.ir.traversal import rewrite_block
 
 
 def list_suspects(written: Program) -> Iterator[Suspect]:
     """Yield the possible pitfalls of a type-checked program."""
+    written = _drop_unread_sagas(written)
     inlined = procs(written)
     yield from _check_all_code(written, inlined)
 
     simplified = map_all(inlined, simplify_block)
     possible_faults = tuple(fault for fault in simplified.faults if fault.limit != 0)
     yield from _check_enabled_code(written, replace(simplified, faults=possible_faults))
+
+
+def _drop_unread_sagas(program: Program) -> Program:
+    """Return a program without the sagas that no guarantee reads, so that one part can be checked alone."""
+    judged = {promise.history for promise in program.promises}
+    unread = {saga.name for saga in program.histories if saga.is_saga and saga.name not in judged}
+    if not unread:
+        return program
+
+    def drop(statement: s.Statement) -> s.Block:
+        return (
+            () if isinstance(statement, s.Event) and statement.history in unread else (statement,)
+        )
+
+    histories = tuple(history for history in program.histories if history.name not in unread)
+    return map_all(replace(program, histories=histories), lambda block: rewrite_block(block, drop))
 
 
 def _check_all_code(written: Program, inlined: Program) -> Iterator[Suspect]:

@@ -20,10 +20,9 @@ from dsmc.frontend.pitfalls.witnesses import instrument, make_ghost, report_if
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.build import assign, conj, read
+from dsmc.ir.build import assign, conj, narrowed, read
+from dsmc.ir.history import History
 from dsmc.ir.protocol import Program
-
-_VETOED = make_ghost("vetoed", t.BOOL)
 
 
 def check_votes(program: Program) -> Iterator[Suspect]:
@@ -46,25 +45,33 @@ def check_votes(program: Program) -> Iterator[Suspect]:
                 f"only the nodes of `{voters.name}` are voters",
                 f"if this node may veto, record `{history.name}.decide(false)` with its no vote",
             )
-            yield Suspect(warning, Witness(partial(_watch_veto, history.name, voters, span)))
+            yield Suspect(warning, Witness(partial(_watch_veto, history, voters, span)))
 
 
 def _is_ignored_veto(event: s.Event, voters: t.Role) -> bool:
     node_type, _ = t.parts(event.client.type)
-    return event.method == "vote" and node_type != voters and event.args != (x.TRUE,)
+    return event.method == "vote" and node_type != voters and event.args[0] != x.TRUE
 
 
-def _watch_veto(history: str, voters: t.Role, span: Span, program: Program) -> Program:
+def _watch_veto(history: History, voters: t.Role, span: Span, program: Program) -> Program:
     """Return the program that reports a commit after an ignored no vote at this place."""
+    id_type = history.id_type
+    vetoed = make_ghost("vetoed", t.Option(id_type) if id_type else t.BOOL)
 
     def watch(statement: s.Statement) -> s.Block:
-        if not isinstance(statement, s.Event) or statement.history != history:
+        if not isinstance(statement, s.Event) or statement.history != history.name:
             return (statement,)
-        (is_yes,) = statement.args
+        is_yes, *ids = statement.args
+        mark = x.Make(vetoed.type, (narrowed(ids[0], id_type),), 1) if id_type else x.TRUE
         if statement.method == "decide":
-            return (s.Atomic((report_if(conj(is_yes, read(_VETOED))),)),)
+            return (s.Atomic((report_if(conj(is_yes, x.equal(read(vetoed), mark))),)),)
         if statement.span == span and _is_ignored_veto(statement, voters):
-            return (s.Atomic((s.If(is_yes, (), (assign(_VETOED, x.TRUE),)),)),)
+            remember: s.Statement = assign(vetoed, mark)
+            if (
+                id_type
+            ):  # guessing which transaction will commit takes one variable, however many there are
+                remember = s.Choose(((remember,), ()))
+            return (s.Atomic((s.If(is_yes, (), (remember,)),)),)
         return (statement,)
 
-    return instrument(program, _VETOED, watch)
+    return instrument(program, vetoed, watch)

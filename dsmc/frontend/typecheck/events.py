@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, messages, names, recovery
+from dsmc.frontend.typecheck import commits, expressions, messages, names, recovery
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -52,7 +52,7 @@ def event(
             "D303",
             written.span,
             f"events in a `{of.object}` history are instantaneous and take no `begin` or `end`",
-            help=f"write `{of.name}.{method.name}({', '.join(map(t.show, method.asks))})`",
+            help=f"write `{of.name}.{method.name}({', '.join(map(t.show, _list_asked(of, method)))})`",
         )
         return ()
     args = _args(
@@ -110,7 +110,7 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name == RECOVER:
         rows = recovery.check_rows(scope, of, call, replace(env, ghost=True))
         return (_event(scope, of, "does", method, env, thread, (rows,)),)
-    asked = tuple(t.parts(method.asks[0])) if of.has_keys else method.asks
+    asked = _list_asked(of, method)
     if method.name == READY and given:
         asked = (recovery.make_key_set(of),)
     if (of.object, method.name) == ("saga", "end") and given:
@@ -145,9 +145,18 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
         made = replace(made, is_refusal=True)  # it is no response
     if method.name == "deliver":
         return (_deliver(scope, made, member.of, env),)
+    if isinstance(member.of, ast.Index) and of.object == "commit":
+        return commits.add_id(scope, made, member.of.key, ghost)
     if isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)
+
+
+def _list_asked(history: History, method: Method) -> tuple[Type, ...]:
+    """Return the types of the arguments that a spec writes in the parentheses of an event."""
+    if history.has_keys:
+        return tuple(t.parts(method.asks[0]))
+    return method.asks[:-1] if history.id_type else method.asks
 
 
 def _deliver(scope: Scope, event: s.Event, written: ast.Expr, env: Env) -> s.Event:
@@ -204,7 +213,7 @@ def _delegate(
     history = scope.histories[event.history]
     if history.object not in ("transactions", "saga"):
         message = f"an event of a `{history.object}` history belongs to the node that runs it"
-        help = "only a `transactions` or `saga` history can name the client"
+        help = "only a `transactions`, `saga` or `commit` history takes an index"
         if history.object == "broadcast":
             help = f"write `{history.name}.send(…)`; only `deliver` can name a role"
         scope.problems.add("D531", written.span, message, help=help)

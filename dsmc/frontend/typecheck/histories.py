@@ -25,6 +25,7 @@ from dsmc.histories.declarations import (
     judges_recoveries,
     list_reading_names,
 )
+from dsmc.histories.declarations.clauses import SAGA_ORDER
 from dsmc.histories.declarations.events import NO_BLOCKING
 from dsmc.ir import types as t
 from dsmc.ir.history import (
@@ -350,6 +351,10 @@ def _is_known(
         message = f"`{ANY_ORDER}` applies only to a saga whose events name the orchestrator"
         help = f"write `{of.name}[o].step(…)` where the step takes effect"
         scope.problems.add("D303", node.span, message, help=help)
+        return False
+    if of.is_saga and ANY_ORDER in words and SAGA_ORDER.name in words:
+        message = f"`{ANY_ORDER}` allows what the clause `{SAGA_ORDER.name}` forbids"
+        scope.problems.add("D303", node.span, message, help="remove one of them")
         return False
     if PER_KEY in words and PER_KEY in forms and not of.has_keys:
         help = f"declare `broadcast<K, M>`, and write `{of.name}.send(key, message)`"

@@ -135,7 +135,8 @@ def may_read_state(scope: Scope, env: Env, name: str, span: Span) -> bool:
 
 def check_ghost(scope: Scope, variable: Variable, env: Env, span: Span) -> None:
     """Report code that depends on a ghost variable."""
-    if variable.storage is Storage.GHOST and env.mode is Mode.CODE and not env.ghost:
+    sees_ghosts = env.mode is not Mode.CODE or env.ghost or env.only_records
+    if variable.storage is Storage.GHOST and not sees_ghosts:
         short = variable.name.rpartition(".")[2]
         help = f"declare `{short}` as `var`, or use it in properties and other ghosts only"
         if is_prelude(variable.span.source):

@@ -7,6 +7,7 @@ from collections.abc import Callable
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.guarantees import find_subject, list_reads
 from dsmc.histories.declarations import Declaration, Family, list_declarations, map_synonyms
+from dsmc.histories.declarations.clauses import SAGA_CLAUSE_DECLARATIONS
 from dsmc.ir import types as t
 from dsmc.ir.history import INTEGER, History, Method
 from dsmc.ir.types import Type
@@ -111,6 +112,8 @@ def list_applicable(of: History) -> list[Declaration]:
 def guarantees(of: History) -> dict[str, tuple[str, ...]]:
     """What can be promised of a history, and the words that may be added."""
     declared = [one for one in list_applicable(of) if one.family is not Family.ANOMALY]
+    if of.is_saga:
+        declared += SAGA_CLAUSE_DECLARATIONS
     words: dict[str, tuple[str, ...]] = {}
     for one in declared:
         added = filter(None, (*words.get(one.name, ()), one.variant, *one.modifiers))

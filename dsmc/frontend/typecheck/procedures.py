@@ -11,6 +11,7 @@ from dsmc.frontend.prelude.components import STORE
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
     calls,
+    events,
     expressions,
     functions,
     patterns,
@@ -142,19 +143,26 @@ def _checked(scope: Scope, node: ast.Procedure, name: str, frame: Frame) -> Proc
 
 
 def changes_ghosts_only(
-    scope: Scope, written: Node, env: Env, within: tuple[str, ...] = ()
+    scope: Scope,
+    written: Node,
+    env: Env,
+    within: tuple[str, ...] = (),
+    *,
+    or_histories: bool = False,
 ) -> bool:
-    """Does a statement change ghost variables and nothing else? It is `within` these procedures."""
-    return _assigns_ghosts_only(scope, written, env, within) and not any(
+    """Does a statement change only ghost variables, `or_histories`? It is `within` these procedures."""
+    return _assigns_ghosts_only(scope, written, env, within, or_histories=or_histories) and not any(
         results.find_callee(scope, part, env) for part in traffic.inside(written)
     )
 
 
-def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[str, ...]) -> bool:
+def _assigns_ghosts_only(
+    scope: Scope, written: Node, env: Env, within: tuple[str, ...], *, or_histories: bool
+) -> bool:
     """Ignores the procedures that expressions call."""
 
     def inside(part: Node) -> bool:
-        return _assigns_ghosts_only(scope, part, env, within)
+        return _assigns_ghosts_only(scope, part, env, within, or_histories=or_histories)
 
     spend()
     match written:
@@ -162,7 +170,13 @@ def _assigns_ghosts_only(scope: Scope, written: Node, env: Env, within: tuple[st
             called = find(scope, ident.text, env)
             if called is None or ident.text in within:
                 return False
-            return changes_ghosts_only(scope, called.body, env, (*within, ident.text))
+            return changes_ghosts_only(
+                scope, called.body, env, (*within, ident.text), or_histories=or_histories
+            )
+        case ast.CallStatement(call):
+            return or_histories and events.is_history(scope, call)
+        case ast.Event():
+            return or_histories
         case ast.Assign(target):
             return _names_ghost(scope, target, env)
         case ast.IfStatement(_, then, orelse):

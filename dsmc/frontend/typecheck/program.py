@@ -11,6 +11,7 @@ from dsmc.frontend.syntax.parser import Parsed, list_files
 from dsmc.frontend.typecheck import (
     assumptions,
     binding,
+    commits,
     components,
     constants,
     database_history,
@@ -216,6 +217,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
     if not scope.problems:
         program = histories.note_servers(program)
         sagas.require_begins(scope, program)
+        commits.require_ids(scope, program)
     check_modifiers(scope, program)
     return program
 

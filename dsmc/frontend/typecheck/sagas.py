@@ -13,9 +13,11 @@ from dsmc.ir.protocol import Program
 
 
 def require_begins(scope: Scope, program: Program) -> None:
-    """Report each saga that records events, but never its beginning."""
+    """Report each saga that a guarantee reads and that records events, but never its beginning."""
+    judged = {promise.history for promise in program.promises}
     for history in program.histories:
-        if history.is_saga and history.method(BEGIN) is None and list_events(program, history.name):
+        lacks_begin = history.is_saga and history.method(BEGIN) is None
+        if lacks_begin and history.name in judged and list_events(program, history.name):
             _ask_for_begin(scope, history)
 
 

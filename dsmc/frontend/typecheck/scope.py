@@ -57,6 +57,8 @@ class Env(Frozen):
     role: t.Role | None = None
     old: bool = False
     ghost: bool = False
+    #: Whether the code may read ghosts, as it only records events. It is a node's own code in all else.
+    only_records: bool = False
     temporal: bool = False
     #: The names among `names` that were declared with `var`.
     mutable: frozenset[str] = frozenset()

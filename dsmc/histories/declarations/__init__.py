@@ -13,7 +13,7 @@ from collections.abc import Collection
 
 from dsmc.base.graphs import find_reachable
 from dsmc.histories.declarations import events, operations, transactions
-from dsmc.histories.declarations.clauses import INTERNAL_DECLARATIONS
+from dsmc.histories.declarations.clauses import SAGA_CLAUSE_DECLARATIONS
 from dsmc.histories.declarations.model import Declaration, Family, Need, Reading, Relation, Subject
 
 __all__ = [
@@ -48,7 +48,7 @@ def list_declarations(subject: Subject, *families: Family) -> tuple[Declaration,
 
 def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a spec states as `name(h, words…)`."""
-    everything = (*DECLARATIONS, *INTERNAL_DECLARATIONS)
+    everything = (*DECLARATIONS, *SAGA_CLAUSE_DECLARATIONS)
     declared = [known for known in everything if known.subject is subject]
     named = [known for known in declared if name in (known.name, *known.synonyms)]
     if variants := tuple(known for known in named if known.variant in words):

@@ -99,10 +99,11 @@ def _declare_saga_clause(clause: Clause) -> Declaration:
     (whole,) = (
         declared for declared in events.DECLARATIONS if declared.title == "all_or_compensated"
     )
+    alone = replace(whole, title=clause.title, stricter=())
     if clause.is_at_rest:
-        return replace(whole, title=clause.title, safety="")
-    return replace(whole, title=clause.title, safety=clause.meaning, progress="")
+        return replace(alone, safety="")
+    return replace(alone, safety=clause.meaning, progress="")
 
 
-#: The declarations of the clauses that a spec cannot state alone.
-INTERNAL_DECLARATIONS = tuple(map(_declare_saga_clause, SAGA_CLAUSES))
+#: A spec can state these alone, but a recorded history cannot.
+SAGA_CLAUSE_DECLARATIONS = tuple(map(_declare_saga_clause, SAGA_CLAUSES))

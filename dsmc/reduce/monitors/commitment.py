@@ -21,6 +21,7 @@ from dsmc.reduce.monitors.monitor import (
     add,
     has,
     intersect,
+    is_small,
     is_subset,
     minus,
     singleton,
@@ -41,6 +42,9 @@ _TERMINATION = "ac5"
 _PROGRESS = frozenset({_TERMINATION, NO_BLOCKING})
 _CONDITIONS = frozenset({_AGREEMENT, _UNANIMITY, _NO_NEEDLESS_ABORT, _FINALITY, *_PROGRESS})
 
+#: The id of a transaction, as the keys of a variable. It is empty in a history without ids.
+_Id = tuple[x.Expr, ...]
+
 
 class CommitMonitor(Monitor):
     """Tracks the votes and decisions, as far as the chosen checks need them."""
@@ -49,6 +53,9 @@ class CommitMonitor(Monitor):
     def supports(observer: Observer) -> bool:
         """Accept a history of votes and decisions, if the guarantee consists of known conditions."""
         if observer.history.object != "commit":
+            return False
+        id_type = observer.history.id_type
+        if id_type and not is_small(id_type):
             return False
         promise = observer.promise
         return list_conditions(promise.guarantee, promise.words) <= _CONDITIONS
@@ -73,13 +80,17 @@ class CommitMonitor(Monitor):
     def declare_state(self) -> None:
         """Declare the variables of all checks."""
         nodes = t.Set(self.node_type)
+        id_type = self.observer.history.id_type
+        each = (id_type,) if id_type else ()
         #: The decisions so far: true for commit, false for abort.
-        self._outcomes = self.declare("outcomes", t.Set(t.BOOL))
-        self._in_favour = self.declare("in_favour", nodes)
+        self._outcomes = self.declare("outcomes", t.Set(t.BOOL), each)
+        self._in_favour = self.declare("in_favour", nodes, each)
         #: Whether a member has voted no.
-        self._vetoed = self.declare("vetoed", t.BOOL)
+        self._vetoed = self.declare("vetoed", t.BOOL, each)
         self._any_fault = self.declare("any_crash", t.BOOL)
-        self._decided = self.declare("decided", nodes)
+        self._decided = self.declare("decided", nodes, each)
+        #: Whether a transaction with an id has had an event, so that it must be decided.
+        self._begun = self.declare("begun", t.BOOL, each)
         #: Whether a node need not decide, because it has crashed.
         self._excused = self.declare("excused", t.BOOL, (self.node_type,))
 
@@ -88,15 +99,18 @@ class CommitMonitor(Monitor):
         if not event.method:  # a crash or a recovery is no call of the history
             return self._crash_or_recover(event)
 
+        is_yes, id = event.args[0], event.args[1:]
         if event.method == "vote":
-            code = self._vote(event.node, *event.args)
+            code = self._vote(event.node, is_yes, id)
         else:
-            code = self._decide(event.node, *event.args)
+            code = self._decide(event.node, is_yes, id)
+        if id and _TERMINATION in self.checks:
+            code += (assign(self._begun, x.TRUE, *id),)
 
         if _NO_NEEDLESS_ABORT in self.checks:
             # This is checked after a vote too, because the last yes vote may come after the abort.
-            has_aborted = has(read(self._outcomes), x.FALSE)
-            is_needless = conj(self._all_voted_yes(), x.negation(read(self._any_fault)))
+            has_aborted = has(read(self._outcomes, *id), x.FALSE)
+            is_needless = conj(self._all_voted_yes(id), x.negation(read(self._any_fault)))
             code += (self.alarm_if(conj(has_aborted, is_needless)),)
         return code
 
@@ -108,17 +122,17 @@ class CommitMonitor(Monitor):
             code += (assign(self._excused, is_crash, event.node),)
         return code
 
-    def _vote(self, node: x.Expr, is_yes: x.Expr) -> s.Block:
+    def _vote(self, node: x.Expr, is_yes: x.Expr, id: _Id) -> s.Block:
         """Return code that records a vote, if any check depends on votes."""
-        approve = add(self._in_favour, singleton(node))
+        approve = add(self._in_favour, singleton(node), *id)
         if NO_BLOCKING in self.checks:
             return (when(is_yes, approve),)
         if not self.checks & {_UNANIMITY, _NO_NEEDLESS_ABORT}:
             return ()
-        veto = when(has(self.members, node), assign(self._vetoed, x.TRUE))
+        veto = when(has(self.members, node), assign(self._vetoed, x.TRUE, *id))
         return (s.If(is_yes, (approve,), (veto,)),)
 
-    def _decide(self, node: x.Expr, is_commit: x.Expr) -> s.Block:
+    def _decide(self, node: x.Expr, is_commit: x.Expr, id: _Id) -> s.Block:
         """Return code that records a decision, and rings the alarm if it is wrong.
 
         It is wrong if an earlier decision differs, or if it is a commit without a yes vote from every
@@ -126,20 +140,21 @@ class CommitMonitor(Monitor):
         """
         code = []
         if self.checks & {_AGREEMENT, _FINALITY}:
-            disagrees = has(read(self._outcomes), x.negation(is_commit))
+            disagrees = has(read(self._outcomes, *id), x.negation(is_commit))
             code.append(self.alarm_if(disagrees))
         if _UNANIMITY in self.checks:
-            code.append(self.alarm_if(conj(is_commit, x.negation(self._all_voted_yes()))))
+            code.append(self.alarm_if(conj(is_commit, x.negation(self._all_voted_yes(id)))))
 
         if self.checks & {_AGREEMENT, _FINALITY, _NO_NEEDLESS_ABORT}:
-            code.append(add(self._outcomes, singleton(is_commit)))
+            code.append(add(self._outcomes, singleton(is_commit), *id))
         if self.checks & _PROGRESS:
-            code.append(add(self._decided, singleton(node)))
+            code.append(add(self._decided, singleton(node), *id))
         return tuple(code)
 
-    def _all_voted_yes(self) -> x.Expr:
+    def _all_voted_yes(self, id: _Id) -> x.Expr:
         """Return the condition that every member has voted yes, and none has also voted no."""
-        return conj(is_subset(self.members, read(self._in_favour)), x.negation(read(self._vetoed)))
+        have_approved = is_subset(self.members, read(self._in_favour, *id))
+        return conj(have_approved, x.negation(read(self._vetoed, *id)))
 
     def _record_fault(self) -> s.Block:
         """Return code that records a fault, if the monitor checks that each abort has a reason."""
@@ -157,7 +172,16 @@ class CommitMonitor(Monitor):
 
     def is_unfinished(self) -> x.Expr:
         """Return the condition that a correct member has not decided, although it must."""
-        undecided = minus(self.members, read(self._decided))
+        id_type = self.observer.history.id_type
+        if id_type is None:
+            return self._lacks_decision(())
+        return self.exists(x.whole(id_type), lambda id: self._lacks_decision((id,)))
+
+    def _lacks_decision(self, id: _Id) -> x.Expr:
+        undecided = minus(self.members, read(self._decided, *id))
         if NO_BLOCKING in self.checks:
-            undecided = intersect(undecided, read(self._in_favour))
-        return self.exists(undecided, lambda node: x.negation(read(self._excused, node)))
+            undecided = intersect(undecided, read(self._in_favour, *id))
+        is_owed = self.exists(undecided, lambda node: x.negation(read(self._excused, node)))
+        if id and _TERMINATION in self.checks:
+            return conj(read(self._begun, *id), is_owed)
+        return is_owed

@@ -11,7 +11,6 @@ the monitor unchanged too.
 
 from __future__ import annotations
 
-from dsmc.histories.declarations.clauses import SAGA_CLAUSES, select_saga_clauses
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -64,7 +63,7 @@ class SagaMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """Accept a saga whose events are not recorded by other nodes."""
-        return _checks_all_saga_clauses(observer) and not observer.history.delegated
+        return _may_monitor_saga(observer) and not observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
@@ -156,7 +155,7 @@ class SagaEffectMonitor(Monitor):
     @staticmethod
     def supports(observer: Observer) -> bool:
         """Accept a saga whose events are recorded on its behalf, as in `h[saga].step(n)`."""
-        return _checks_all_saga_clauses(observer) and observer.history.delegated
+        return _may_monitor_saga(observer) and observer.history.delegated
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
@@ -313,13 +312,14 @@ def _misstates_outcome(
     return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
 
 
-def _checks_all_saga_clauses(observer: Observer) -> bool:
-    """Return whether the observer checks all clauses of a saga's guarantee.
+def _may_monitor_saga(observer: Observer) -> bool:
+    """Return whether the observer checks `all_or_compensated`, or a clause of it that the user asks for.
 
-    A clause is checked alone only if another is violated, which would ring the monitor's alarm.
+    The monitor checks all clauses. dsmc splits one off by itself only if another is violated, which would
+    ring the alarm. Such a clause has its meaning in its name (see `state_clause`).
     """
-    has_all_clauses = select_saga_clauses(observer.promise.words) == SAGA_CLAUSES
-    return observer.promise.guarantee == "all_or_compensated" and has_all_clauses
+    promise = observer.promise
+    return promise.guarantee == "all_or_compensated" and not promise.property.endswith(")")
 
 
 def _encode_step_number(step: x.Expr) -> x.Expr:

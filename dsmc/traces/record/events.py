@@ -57,6 +57,13 @@ _WORDS = {
     ("decide", True): ("decides to commit", "COMMIT"),
     ("decide", False): ("decides to abort", "ABORT"),
 }
+#: The same for the events of a commit history with ids.
+_WITH_ID = {
+    ("vote", True): ("votes yes on transaction {}", "vote yes on {}"),
+    ("vote", False): ("votes no on transaction {}", "vote no on {}"),
+    ("decide", True): ("decides to commit transaction {}", "COMMIT {}"),
+    ("decide", False): ("decides to abort transaction {}", "ABORT {}"),
+}
 #: The phrases of the events that mention their saga, for a run with several sagas.
 _OF_NAMED_SAGA: dict[object, str] = {
     BEGIN_SAGA: "begins {}",
@@ -138,6 +145,9 @@ class Entry(Frozen):
         elif self.method == "end" and texts:
             phrase, label = _WORDS["end", bool(self.args[0])]
             return label if is_label else phrase
+        elif self.method in ("vote", "decide") and len(texts) > 1:
+            phrase, label = _WITH_ID[self.method, bool(self.args[0])]
+            del texts[0]
         elif self.method == "ready" and texts:
             phrase, label = _READY_WITH_KEYS
         else:

@@ -131,6 +131,19 @@ SETTINGS = {
         definitions.is_complete_replication,
     ),
 }
+SETTINGS["commit with ids"] = SETTINGS["commit"]._replace(
+    text="""history h: commit<Peer>
+    role Peer[2] {
+      action post(t in 0..1) { h[t].vote(true) }
+      action whisper { h[1].vote(false) }
+      action take(t in 0..1, yes in bool) { h[t].decide(yes) }
+    }
+    role Outsider { action whisper(yes in bool) { either { h[2].vote(yes) } or { h[0].decide(yes) } } }
+    faults { restart Peer at most 2 between steps; pause Outsider at most 1 }
+    """,
+    is_safe=definitions.for_each_transaction(definitions.is_safe_commit),
+    is_complete=definitions.for_each_transaction(definitions.is_complete_commit),
+)
 
 
 def read_events(step, group):
@@ -139,7 +152,7 @@ def read_events(step, group):
     for mark in step.events:
         if mark.kind == "does":
             node, _, *args = mark.values
-            if len(args) > 1 and mark.types[-1].of.name == "Outsider":
+            if mark.text == "h.send" and len(args) > 1 and mark.types[-1].of.name == "Outsider":
                 args[1] = {len(group)}
             events.append(Event(mark.text.removeprefix("h."), node, *args))
         elif mark.kind in ("crash", "recovered", "fault"):

@@ -100,6 +100,8 @@ def _describe(history, event, time):
         # Each event gets a node of its own, so that only the times order them.
         return make_row(time, method, value, time, id)
 
+    if history.id_type:
+        return make_row(node, event.method, value, id=str(event.object))
     pools = history.map_workers()
     if history.has_keys:
         value = [event.object, value]

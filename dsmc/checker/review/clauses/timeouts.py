@@ -47,7 +47,9 @@ def _find_timeout(trace: Trace, history: str) -> Step | None:
     assert trace.execution is not None
     events_by_step = [(), *(step.events for step in trace.execution.steps)]
     entries = [entry for entry in list_entries(events_by_step) if entry.history == history]
-    aborts = [entry for entry in entries if entry.method == "decide" and not entry.value]
+    # With ids, the last event belongs to the transaction that is aborted needlessly.
+    entries = [entry for entry in entries if entry.args[1:] == entries[-1].args[1:]]
+    aborts = [entry for entry in entries if entry.method == "decide" and not entry.args[0]]
     if not aborts:  # the abort is part of the initial state
         return None
 

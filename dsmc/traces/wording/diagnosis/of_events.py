@@ -8,7 +8,7 @@ from dsmc.backends.python.machine import numbered
 from dsmc.backends.python.worlds import make_world
 from dsmc.base.frozen import replace
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.commitment import AtomicCommit
+from dsmc.histories.observing.commitment import AtomicCommit, PerTransaction
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.endings import unwrap_endings
 from dsmc.histories.observing.replication import Converged, StrongConvergence
@@ -26,9 +26,10 @@ from dsmc.traces.wording.diagnosis.sagas import describe_obstacle, explain_early
 from dsmc.traces.wording.untaken import list_refusals
 from dsmc.traces.wording.waiting import explain_standstill
 
+_COMMITS = (AtomicCommit, PerTransaction)
 #: The observers that can name a wrong event, and those that can name a missing one.
-_NAMING_EVENTS = (Broadcast, PerKey, AtomicCommit, AllOrCompensated, SagaOnce, StrongConvergence)
-_NAMING_OMISSIONS = (Broadcast, AtomicCommit, AllOrCompensated, Converged, UncommittedReads)
+_NAMING_EVENTS = (Broadcast, PerKey, *_COMMITS, AllOrCompensated, SagaOnce, StrongConvergence)
+_NAMING_OMISSIONS = (Broadcast, *_COMMITS, AllOrCompensated, Converged, UncommittedReads)
 
 
 def diagnose_events(
@@ -46,7 +47,7 @@ def diagnose_events(
     tags = [_tag_entry(trace, entry, cited, culprit) for entry in entries]
 
     missed: list[Message] = []
-    details = _list_advice(observer, observation)
+    details = _list_advice(observer, observation, entries)
     if breach.absent is not None:
         node, label = breach.absent
         workers = [worker for worker, pool in pools.items() if pool == node]
@@ -110,9 +111,19 @@ def _find_breach(
     return replace(breach, name="duplicate compensation", clause=clause)
 
 
-def _list_advice(observer: Observer, observation: Observation) -> list[str]:
-    """Return a sentence on how to record a saga, if the violation may come from that alone."""
+def _list_advice(
+    observer: Observer, observation: Observation, entries: Sequence[Entry]
+) -> list[str]:
+    """Return a sentence on how to record the events, if the violation may come from that alone."""
     checker = numbered(observer).remembers
+    if observation.violating is not None and isinstance(checker, AtomicCommit):
+        is_repeated = len({(entry.node, entry.method) for entry in entries}) < len(entries)
+        name = observer.history.name
+        advice = (
+            f"`{name}` holds one transaction. If these events belong to several, give each its id, as in"
+            f" `{name}[t].vote(yes)`."
+        )
+        return [advice] if is_repeated else []
     if observation.violating is None or not isinstance(checker, AllOrCompensated):
         return []
     advice = checker.advise(observation.memory, observation.violating)

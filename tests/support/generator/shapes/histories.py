@@ -33,6 +33,7 @@ def write_history(rng):
         abandoning,
         mirrored,
         commit,
+        commits,
         saga,
         saga_effects,
         replicas,
@@ -138,11 +139,41 @@ role Leader {{
   }}
   {either("", "on restart { broadcast Decide(false) to Member }")}
 }}"""
-    parts = ("", ", ac1", ", ac2", ", ac3", ", ac4", ", ac5", ", ac1, ac5, recovered")
     faults = ["", "lose", "restart Leader at most 1", "restart Member at most 1"]
     faults += [bound or "duplicate", "partition at most 1 heals", "pause Member at most 1"]
+    return text, list_commit_guarantees(), faults
+
+
+def list_commit_guarantees():
+    parts = ("", ", ac1", ", ac2", ", ac3", ", ac4", ", ac5", ", ac1, ac5, recovered")
     names = ["atomicity(h)", "no_blocking(h)", "no_blocking(h, recovered)"]
-    return text, [*names, *(f"atomic_commit(h{part})" for part in parts)], faults
+    return [*names, *(f"atomic_commit(h{part})" for part in parts)]
+
+
+def commits(either):
+    """Two transactions share their messages, and a member may confuse their outcomes."""
+    ids = either("type Tx = 1..2", "symbols Tx[2]", "enum Tx { buy, sell }")
+    own, answer = "h[t].decide(yes)", "reply Decide(t, yes)"
+    text = f"""{ids}
+message Vote(t: Tx, yes: bool)
+message Decide(t: Tx, yes: bool)
+history h: commit<Member>
+role Member {{
+  {either("var", "stable")} voted: set<Tx> = {{}}
+  ghost seen: set<Tx> = {{}}
+  action vote(t in Tx, yes in bool) when t not in voted {{
+    voted += t; send Vote(t, yes) to Leader
+    {either("h[t].vote(yes)", "if t not in seen { seen += t; h[t].vote(yes) }")}
+  }}
+  on Decide(t, yes) {{ {either(own, own, "for u in voted { h[u].decide(yes) }")} }}
+}}
+role Leader {{
+  on Vote(t, yes) {{
+    {either("", own)}
+    {either(answer, answer, f"if yes {{ {answer} }}", "reply Decide(t, false)")}
+  }}
+}}"""
+    return text, list_commit_guarantees(), ["", "", "lose at most 1", "restart Member at most 1"]
 
 
 def saga_effects(either):

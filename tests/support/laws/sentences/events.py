@@ -196,9 +196,20 @@ def has_fate(scene, kind, sender, receiver, sent, fate=None, ended=None):
 # ---------------------------------------------------------------- atomic commit
 
 
-@REASON("{client} <vote>s <yes|no>", "{client} <decide>s to <commit|abort>")
-def has_choice(scene, client, method, word):
-    return History(scene.run).find(client, method, write(word in ("yes", "commit")))
+@REASON(
+    "{client} <vote>s <yes|no>[ on transaction {value}]",
+    "{client} <decide>s to <commit|abort>[ transaction {value}]",
+)
+def has_choice(scene, client, method, word, id):
+    texts = write(word in ("yes", "commit")), *filter(None, [id])
+    return History(scene.run).find(client, method, *texts)
+
+
+@REASON("{expression}: in transaction {value}, {anomaly+}[ (AC{n})].")
+def has_anomaly_in_transaction(scene, _, id, clauses, __):
+    history = History(scene.run)
+    history.events = [one for one in history.events if one.texts[-1] == id]
+    return history.events and check_all(history, clauses)
 
 
 @ANOMALY(f"{{client}} {_OUTCOME}")
