@@ -166,7 +166,7 @@ BROKEN = [
     ("h.jsonl", LINE.replace("returned", "retruned"), "h.jsonl:1:1", 'key "retruned"'),
     ("h.jsonl", LINE.replace("}", ', "output": 3}'), "h.jsonl:1:1", 'key "output"'),
     ("h.jsonl", LINE.replace("}", ', "error": "timeout"}'), "h.jsonl:1:1", 'has no "status"'),
-    ("h.jsonl", LINE.replace("0,", '"now",'), "h.jsonl:1:1", "not a valid time"),
+    ("h.jsonl", LINE.replace("0,", '"now",'), "h.jsonl:1:1", "cannot read the timestamp"),
     ("h.jsonl", LINE.replace("0,", "NaN,"), "h.jsonl:1:1", "not a valid time"),
     ("h.jsonl", LINE.replace("0,", "5,"), "h.jsonl:1:1", "returns before it is invoked"),
     ("h.jsonl", LINE.replace("}", ', "status": "done"}'), "h.jsonl:1:1", "unknown status 'done'"),

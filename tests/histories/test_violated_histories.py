@@ -48,9 +48,8 @@ def test_one_wrong_result_is_explained_without_the_search_for_a_sequence(check, 
     assert "supports only" not in result.output
 
 
-@pytest.mark.parametrize("has_few_sessions", [True, False])
-@pytest.mark.parametrize("place", [0.0, 1.0])
-def test_the_weaker_guarantees_take_linear_work(check, monkeypatch, has_few_sessions, place):
+def count_looks(monkeypatch):
+    """Return a list, whose last number counts how often a search looks at an operation."""
     looks = []
     original = Precedence.list_edges_into
 
@@ -59,10 +58,32 @@ def test_the_weaker_guarantees_take_linear_work(check, monkeypatch, has_few_sess
         return original(order, number)
 
     monkeypatch.setattr(Precedence, "list_edges_into", count)
+    return looks
+
+
+@pytest.mark.parametrize("has_few_sessions", [True, False])
+@pytest.mark.parametrize("place", [0.0, 1.0])
+def test_the_weaker_guarantees_take_linear_work(check, monkeypatch, has_few_sessions, place):
+    looks = count_looks(monkeypatch)
     for size in (200, 800):
         looks.append(0)
         check(Workload("register", "json-lines", has_few_sessions).generate(size, place))
     assert 0 < looks[1] < 5 * looks[0]
+
+
+def test_short_sessions_that_overlap_take_linear_work(check, monkeypatch):
+    def generate(size):
+        """Each read overlaps the next write and sees it. A session has four operations."""
+        for n in range(size // 2):
+            yield write_operation(n // 2, "read", 10 * n, 10 * n + 3, result=n)
+            yield write_operation(n // 2, "write", 10 * n + 4, 10 * n + 19, arg=n + 1)
+            yield write_operation(f"late {n}", "read", 10 * n + 11, 10 * n + 12, result=n)
+
+    looks = count_looks(monkeypatch)
+    for size in (200, 800):
+        looks.append(0)
+        assert check(generate(size), "--initial", "0", "-g", "causal_memory").exit_code == 0
+    assert looks[1] < 5 * looks[0]
 
 
 def test_a_sequence_is_found_among_many_sessions(tmp_path):
@@ -143,7 +164,7 @@ def test_operations_may_have_dates(check, invoked, code, says):
         (2, ["--initial", "{0 100, 1 0}", "-g", "nonnegative"], 1, "opened with a total of 100"),
         (1, ["--initial", "95"], 0, "holds"),
         (1, [], 3, "only one read"),
-        (2, ["--initial", "nil"], 2, "cannot open with nil"),
+        (2, ["--initial", "nil"], 2, "neither a total nor a map"),
     ],
 )
 def test_a_bank_has_an_opening_total(check, reads, options, code, says):

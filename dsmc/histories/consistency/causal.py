@@ -5,7 +5,7 @@ write each read saw. The causal order is that of the sessions, and from writes t
 
 Each check first puts all operations into one sequence that respects the causal order, and is otherwise close
 to real time. A read that returns the last write before it in that sequence is explained by it. Only the other
-reads, which are called *stale* here, need a search. So a long history with one bug is checked in linear time.
+reads, which are called *stale* here, need a search, which mostly goes back only as far as their source.
 """
 
 from __future__ import annotations
@@ -72,6 +72,12 @@ class _History:
 
     def get_key(self, number: int) -> Value:
         return self.seen.operations[number].object
+
+    def locate(self, number: int | None) -> int:
+        """Return the position of an operation or a junction; 0 for the initial value, or with a cycle."""
+        if number is None or self.cycle:
+            return 0
+        return self.positions[max(number, ~number)]
 
     def group_stale_reads(self, sequence: Iterable[int]) -> list[list[int]]:
         """Return the reads that miss the last write before them in a sequence, by what they read."""
@@ -246,7 +252,7 @@ def _check_views(
             continue
         budget.spend()
         reads = [number for number in lane if number in one.seen.source]
-        view = _View(one, base, reads)
+        view = _build_view(one, base, reads, stale)
         try:
             view.order.sort(reads)
         except Cycle as cycle:
@@ -260,17 +266,38 @@ def _check_views(
     return Holds()
 
 
+def _build_view(one: _History, base: Precedence, reads: list[int], stale: set[int]) -> _View:
+    """Return the view of some reads, within as short an end of the sequence as will do.
+
+    The operations before that end keep their order, and stay in front. That explains the reads among them,
+    since none is stale. It explains a later read of their writes too, unless the view puts a write before it.
+    """
+    if one.cycle:
+        return _View(one, base, reads, start=0)
+    start = min(one.locate(one.seen.source[read]) for read in reads if read in stale)
+    end = one.locate(reads[-1])
+    while (view := _View(one, base, reads, start)).is_too_short:
+        start = max(0, start - (end - start))
+    return view
+
+
 class _View:
     """The order that one session's reads force: each write before a read is before the write that it saw.
 
     The *deadline* of an operation is the place of the first read that it must precede. The edges that a read
     forces join operations that already precede it, so they matter only to earlier reads. One pass from the
     last read to the first therefore finds all.
+
+    It ignores the operations that stand before the position `start` in the history's sequence.
     """
 
-    def __init__(self, one: _History, base: Precedence, reads: Sequence[int]) -> None:
+    def __init__(self, one: _History, base: Precedence, reads: Sequence[int], start: int) -> None:
         self._history = one
-        self.order = Precedence(_list_session_edges(pairwise(reads)), base)
+        self._start = start
+        #: Whether a write must come before one of the ignored operations.
+        self.is_too_short = False
+        reads = list(filter(self._is_inside, reads))
+        self.order = Precedence(_list_session_edges(pairwise(reads)), base, self._is_inside)
         self.order.add(_list_read_edges(one.seen, reads))
         #: A write that must precede a read of its key's initial value, and that read.
         self.before_initial: tuple[int, int] | None = None
@@ -292,6 +319,9 @@ class _View:
             if previous >= 0 and (earlier := one.seen.source[reads[previous]]) is not None:
                 rivals.append(earlier)
             self._overwrite(rivals, reads[place])
+
+    def _is_inside(self, number: int) -> bool:
+        return self._history.locate(number) >= self._start
 
     def _advance(self, last: int, deadline: int) -> None:
         """Give an operation and its past a deadline, unless they have an earlier one."""
@@ -319,9 +349,11 @@ class _View:
     def _overwrite(self, rivals: Collection[int], read: int) -> None:
         """Put some writes that precede a read before the write that it saw."""
         source = self._history.seen.source[read]
-        for rival in rivals:
+        for rival in filter(self._is_inside, rivals):
             if source is None:
                 self.before_initial = rival, read
+            elif not self._is_inside(source):
+                self.is_too_short = True
             elif rival != source:
                 self.order.add([_put_before(rival, source, read)])
                 self._advance(rival, self._deadlines[source])

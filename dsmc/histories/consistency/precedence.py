@@ -24,7 +24,7 @@ class Edge(NamedTuple):
     """Two operations that must be ordered, by their numbers in `Seen`.
 
     A negative number is a junction, through which many operations precede many others without an edge for
-    each pair. The edge that enters the junctions gives the reason.
+    each pair. The junction `~n` stands at the operation `n`. The edge that enters junctions gives the reason.
     """
 
     before: int
@@ -45,10 +45,19 @@ class Cycle(Exception):
 
 
 class Precedence:
-    """Some edges, and those of a `base`, which is shared and never changed."""
+    """Some edges, and those of a `base`, which is shared and never changed.
 
-    def __init__(self, edges: Iterable[Edge] = (), base: Precedence | None = None) -> None:
+    With `is_inside`, it has only the edges from the operations that pass that test.
+    """
+
+    def __init__(
+        self,
+        edges: Iterable[Edge] = (),
+        base: Precedence | None = None,
+        is_inside: Callable[[int], bool] | None = None,
+    ) -> None:
         self._base = base
+        self._is_inside = is_inside
         self._edges_into: dict[int, list[Edge]] = {}
         self.add(edges)
 
@@ -59,8 +68,12 @@ class Precedence:
 
     def list_edges_into(self, number: int) -> list[Edge]:
         """Return the edges from the operations that directly precede one."""
-        own = self._edges_into.get(number, [])
-        return own if self._base is None else self._base.list_edges_into(number) + own
+        edges = self._edges_into.get(number, [])
+        if self._base is not None:
+            edges = self._base.list_edges_into(number) + edges
+        if self._is_inside is not None:
+            edges = [edge for edge in edges if self._is_inside(edge.before)]
+        return edges
 
     def list_past(self, numbers: Collection[int], may_pass: Callable[[int], bool]) -> set[int]:
         """Return some operations and those before them. The search goes only behind those that `may_pass`."""

@@ -178,7 +178,7 @@ def add_up_opening(initial: Value) -> Fraction:
     exact = [_make_exact(balance) for balance in balances]
     if None in exact:
         help = "give a total such as 100, or the balances, such as '{0 100, 1 0}'"
-        refuse_all(f"a bank cannot open with {words.value(initial)}", help)
+        refuse_all("`--initial` is neither a total nor a map of balances in EDN", help)
     return sum(filter(None, exact), Fraction())
 
 

@@ -121,11 +121,14 @@ def summary(findings: Collection[Finding], weaker: Weaker) -> str:
     open_ = ", ".join(undecided(findings))
     broken = refuted_next(findings, weaker)
     names = {finding.guarantee for finding in findings}
-    skips_sequential = "linearizable" in names and "sequential" not in names
+    skipped = ""
+    if "linearizable" in names and "sequential" not in names:
+        further = "" if "causal" in names else " and the weaker models"
+        skipped = f"not checked: sequential{further} (-g sequential may take long)\n"
     return (
         f"strongest that hold: {holding}\n"
         + (f"not decided: {open_}\n" if open_ else "")
-        + ("not checked: sequential (-g sequential may take long)\n" if skips_sequential else "")
+        + skipped
         + (f"\n{one(broken)}" if broken else "")
     )
 
