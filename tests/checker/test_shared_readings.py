@@ -1,11 +1,20 @@
 """Stricter readings share the search of their guarantee."""
 
+from random import Random
+from types import SimpleNamespace
+
 import pytest
 
 import dsmc
+from dsmc.base.defects import STRICT
 from dsmc.checker import api
+from dsmc.checker.readings import sharing
 from dsmc.checker.run.runner import Runner
 from dsmc.frontend.static_warnings import list_unconfirmed_suspects
+from dsmc.smt.abstraction import Prover
+from tests.support.generator.shapes.announcements import write_announcements
+from tests.support.laws.early_end import compare_with_whole_check
+from tests.support.laws.law import AGREES
 from tests.support.specs.transactions import UNDECIDED_VOTER
 
 RELIABLE = UNDECIDED_VOTER.replace("lose at most 1", "")
@@ -195,3 +204,65 @@ def test_the_main_search_refutes_a_late_send(spec, searches, sending, codes, cou
     assert [warning.code for warning in report.warnings] == codes
     assert [label for label, _ in searches] == ["warnings"] * count
     assert "no creation" not in str(report)
+
+
+HANDED_OVER = """history b: broadcast<1..2>
+role Member {
+  var inbox: set<1..2> = {}
+  on start { b.send(1); b.send(2); inbox := {1, 2} }
+  timeout hand_over(number in inbox) { inbox -= number; b.deliver(number) }
+}
+guarantee total_order(b)
+guarantee reliable(b)
+"""
+
+
+def list_shared(job):
+    variant = sharing.share_readings(job, dsmc.Options())
+    return [promise.property for promise in variant.guarantees] if variant else []
+
+
+def test_the_solver_shows_that_a_step_is_progress_anyway(spec, run):
+    assert "no_duplication" in list_shared(*dsmc.load(spec(HANDED_OVER)))
+    report = run(HANDED_OVER)
+    assert ("no_duplication", "holds") in list_words(report.readings)
+    assert not has_second_system(report)
+
+
+#: Only the reading remembers `begin`. So without it, the next step after the start is `finish`.
+IDLE_ANNOUNCEMENT = """history s: saga<1..1>
+role Shop {
+  var stage: 0..2 = 0
+  var jobs: set<1..2> = {}
+  on start { stage := 1 }
+  timeout announce(job in 1..2) when stage == 1 { jobs -= job; s.begin }
+  timeout finish when stage == 1 { s.begin; s.step(1); s.end(true); stage := 2; jobs := {1} }
+}
+guarantee exactly_once(s)
+ltl at_once { always (Shop.stage == 1 implies next Shop.stage == 2) }
+"""
+
+
+def test_a_write_that_may_change_nothing_is_no_progress(run):
+    assert run(IDLE_ANNOUNCEMENT).result("at_once").word == "holds"
+
+
+def test_the_audit_refutes_a_false_claim_of_progress(run, monkeypatch):
+    def prove_anything(prover, claim):
+        prover._report_to_audit(claim)
+        return True
+
+    monkeypatch.setattr(Prover, "_decide", prove_anything)
+    monkeypatch.delenv(STRICT)
+    report = run(IDLE_ANNOUNCEMENT)
+    assert report.result("at_once").word == "holds"
+    (defect,) = (warning for warning in report.warnings if warning.code == "D847")
+    assert "a random state refutes" in defect.message
+
+
+@pytest.mark.parametrize("seed", range(16))
+def test_sharing_changes_no_verdict_on_an_announcement(spec, seed):
+    (job,) = dsmc.load(spec(write_announcements(Random(seed))))
+    outcomes = list(compare_with_whole_check(SimpleNamespace(job=job), None))
+    assert AGREES in outcomes
+    assert not any(outcome.differences for outcome in outcomes)

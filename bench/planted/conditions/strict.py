@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault
+from bench.planted.edits import Edit, Fault, Skip
 
 _STRICT = "cli/test_strict.py::test_"
 _GOALS = "checker/test_missed_goals.py::test_"
 _CACHED = "cli/test_cached_suite.py::test_"
+_SHARED = "checker/test_shared_readings.py::test_"
 
 FAULTS = {
     "strict: one accepted excuse accepts all": Fault(
@@ -24,6 +25,14 @@ FAULTS = {
             "if not self._holding.issuperset(stated.requires):",
             "if result.verdict is Verdict.UNKNOWN:",
         ),
+    ),
+    "readings: a step that writes a variable changes it": Fault(
+        f"{_SHARED}a_write_that_may_change_nothing_is_no_progress",
+        Skip("checker.readings.progress", "_prove_changes"),
+    ),
+    "readings: the claims about progress need no audit": Fault(
+        f"{_SHARED}the_audit_refutes_a_false_claim_of_progress",
+        Skip("checker.readings.progress", "_audit", "None"),
     ),
     "strict: a guarantee does not cover its parts": Fault(
         f"{_STRICT}a_part_of_a_guarantee_must_hold_beside_an_expected_violation",

@@ -57,6 +57,7 @@ _RARE_SHAPES = {
     29: "calling peers",
     39: "nested calls",
     69: "altered numbers",
+    3: "announcements",
 }
 _ENDLESS_SHAPES = {46: "call chain", 66: "resent stages", 96: "resent stages"}
 

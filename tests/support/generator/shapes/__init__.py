@@ -10,6 +10,7 @@ from tests.support.generator.grafts import add_gate, add_helper, add_race, add_r
 from tests.support.generator.properties import MIXES
 from tests.support.generator.shapes import (
     amounts,
+    announcements,
     availability,
     call_waits,
     calls,
@@ -169,6 +170,7 @@ SHAPES = {
     "hidden arms": Shape(later_passes.write_hidden_arms, 0, mixes=_LOOSE, additions=0.3),
     "double events": Shape(later_passes.write_double_events, 2, mixes=((),), additions=0.3),
     "down clocks": Shape(later_passes.write_down_clocks, 1, mixes=_SAFETY, additions=0.3),
+    "announcements": Shape(announcements.write_announcements, 0, mixes=((),), additions=0.2),
     "gossip": Shape(calls.write_gossip, 1),
     "convergence": Shape(
         convergence.write_convergence, 3, mixes=((),), is_unbounded=True, additions=0.2
