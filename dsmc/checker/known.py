@@ -32,6 +32,8 @@ class KnownResults:
         self.inspect: Callable[[Result], None] = lambda _: None
         #: Is called after each new verdict, if the check may end early.
         self.on_verdict: Callable[[], None] | None = None
+        #: Is called once, when the first attempt gives way to reductions. It may end the search.
+        self.before_reductions: Callable[[], None] | None = None
         #: The properties that stand for readings, which are not announced (see `map_shared_parts`).
         self.shared_readings: Mapping[str, tuple[str, ...]] = {}
 

@@ -1,5 +1,6 @@
 """Stricter readings share the search of their guarantee."""
 
+from functools import partial
 from random import Random
 from types import SimpleNamespace
 
@@ -8,7 +9,7 @@ import pytest
 import dsmc
 from dsmc.base.defects import STRICT
 from dsmc.checker import api
-from dsmc.checker.readings import sharing
+from dsmc.checker.readings import half_transactions, sharing
 from dsmc.checker.run.runner import Runner
 from dsmc.frontend.static_warnings import list_unconfirmed_suspects
 from dsmc.smt.abstraction import Prover
@@ -266,3 +267,74 @@ def test_sharing_changes_no_verdict_on_an_announcement(spec, seed):
     outcomes = list(compare_with_whole_check(SimpleNamespace(job=job), None))
     assert AGREES in outcomes
     assert not any(outcome.differences for outcome in outcomes)
+
+
+#: A crash between the two writes leaves `{stored}` in the first row.
+TWO_ROWS = """history tx: transactions<1..2, 0..1> = 0
+role Store {{
+  stable rows: map<1..2, 0..1>
+  var stage: 0..3 = 0
+  on start {{ tx.begin; stage := 1 }}
+  timeout first when stage == 1 {{ atomic {{ tx.write(1, 1); rows[1] := {stored}; stage := 2 }} }}
+  timeout second when stage == 2 {{
+    atomic {{ tx.write(2, 1); rows := [k: 1 for k in 1..2]; tx.commit; stage := 3 }}
+  }}
+}}
+faults {{ crash Store at most 1 }}
+guarantee atomicity(tx, Store.rows)
+"""
+WHOLE_ROWS = TWO_ROWS.format(stored=0)
+HALF_ROWS = TWO_ROWS.format(stored=1)
+
+
+def test_half_transactions_share_the_main_search(run):
+    report = run(WHOLE_ROWS)
+    assert ("half_transaction", "holds") in list_words(report.readings)
+    assert not has_second_system(report)
+
+
+@pytest.mark.parametrize(("text", "word"), [(WHOLE_ROWS, "holds"), (HALF_ROWS, "violated")])
+def test_a_half_transaction_in_the_main_search_is_only_a_suspicion(run, monkeypatch, text, word):
+    # Without a sample, even the rows of a committed transaction look like half a transaction.
+    monkeypatch.setattr(half_transactions, "_sample_shapes", lambda *_: set())
+    report = run(text)
+    assert ("half_transaction", word) in list_words(report.readings)
+
+
+def test_the_main_search_does_not_excuse_half_a_transaction(run):
+    report = run(HALF_ROWS)
+    assert report.result("atomicity").word == "holds"
+    assert report.result("half_transaction").trace
+
+
+@pytest.fixture
+def run_long(run, monkeypatch):
+    """Check a spec as if it had much code, and more states than a first attempt can visit."""
+    monkeypatch.setattr(sharing, "estimate_reducing", lambda _: 1.0)
+    return partial(run, reductions=dsmc.Reductions(after=4))
+
+
+@pytest.mark.parametrize(
+    ("text", "name"),
+    [(WHOLE_ROWS, "half_transaction"), (HANDED_OVER, "no_duplication")],
+    ids=["sample", "solver"],
+)
+def test_costly_readings_join_after_the_first_attempt(spec, run_long, text, name):
+    assert name not in list_shared(*dsmc.load(spec(text)))
+    report = run_long(text)
+    assert (name, "holds") in list_words(report.readings)
+    assert name not in [result.name for result in report.results]
+    assert not has_second_system(report)
+
+
+@pytest.mark.parametrize("text", [WHOLE_ROWS, HANDED_OVER], ids=["sample", "solver"])
+def test_a_failing_check_does_not_pay_for_sharing(run_long, text):
+    report = run_long(text + "invariant never { false }")
+    assert report.result("never").word == "violated"
+    assert not {"half_transaction", "no_duplication"} & {p.name for p in report.system.properties}
+
+
+def test_a_reading_that_joins_late_gets_its_run(run_long):
+    assert run_long(HALF_ROWS).result("half_transaction").trace
+    repeated = HANDED_OVER.replace("b.deliver(number)", "b.deliver(number); b.deliver(number)")
+    assert run_long(repeated).result("no_duplication").trace

@@ -34,6 +34,22 @@ FAULTS = {
         f"{_SHARED}the_audit_refutes_a_false_claim_of_progress",
         Skip("checker.readings.progress", "_audit", "None"),
     ),
+    "readings: the shared search takes every transaction for whole": Fault(
+        f"{_SHARED}the_main_search_does_not_excuse_half_a_transaction",
+        Edit(
+            "checker.readings.half_transactions",
+            "return _state_with_shapes(with_rows, _recall_shapes(job, with_rows))",
+            "return with_rows",
+        ),
+    ),
+    "readings: a failed check starts again with further readings": Fault(
+        f"{_SHARED}a_failing_check_does_not_pay_for_sharing",
+        Edit(
+            "checker.readings.sharing",
+            "if has_counterexample(known.decided.values()):",
+            "if False:",
+        ),
+    ),
     "strict: a guarantee does not cover its parts": Fault(
         f"{_STRICT}a_part_of_a_guarantee_must_hold_beside_an_expected_violation",
         Edit("checker.expectations", "promise.property in holding", "False"),

@@ -123,7 +123,8 @@ class _Decider:
         parts = [self._shared.get(name) for name in list_properties(self._program, stated.promise)]
         for part in parts:
             if part is None or part.verdict is Verdict.VIOLATED:
-                return part
+                # A seeming half transaction may have a shape that the sample has missed.
+                return part if stated.can_share else None
         return parts[0]
 
     def _get_shared_verdict(self, stated: StatedReading) -> Verdict:
@@ -237,6 +238,8 @@ class _Decider:
         """Return the guarantee of a reading. It forbids stuck states, unless its owner has some already."""
         promise = stated.promise
         assert promise is not None
+        if stated.reading.premise is Premise.UNNAMED_KEYS:
+            return promise  # it judges only the rows at rest
         failed = (r.reading for r in self.decided.values() if r.verdict is not Verdict.HOLDS)
         stuck_owners = {other.owner for other in failed if other and other.word == STUCK}
         has_stuck_run = stated.owner in stuck_owners or is_excused(

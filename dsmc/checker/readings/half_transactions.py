@@ -7,7 +7,7 @@ holds. Otherwise a second search either finds a further committed shape, or show
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from itertools import count, islice
 
 from dsmc.backends.python.machine import PythonMachine, numbered
@@ -16,6 +16,8 @@ from dsmc.checker.results import Result
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.variants import derive
 from dsmc.histories.observing.completeness import LearntShapes
 from dsmc.histories.observing.endings import unwrap_endings
@@ -38,9 +40,9 @@ def find_half_transaction(
     without_rows = Promise(with_rows.property, with_rows.guarantee, with_rows.history).at(
         with_rows.span
     )
-    shapes = _sample_shapes(job, with_rows)
+    shapes = set(_recall_shapes(job, with_rows))
     while True:
-        (unexplained_rows,) = check([replace(with_rows, words=(WHOLE, *sorted(shapes)))])
+        (unexplained_rows,) = check([_state_with_shapes(with_rows, shapes)])
         if unexplained_rows.verdict is not Verdict.VIOLATED:
             return unexplained_rows
         (new_commit,) = check([replace(without_rows, words=(KNOWN_SHAPES, *sorted(shapes)))])
@@ -55,6 +57,33 @@ def find_half_transaction(
             note = "a run that commits could not be replayed"
             return Result(new_commit.prop, Verdict.UNKNOWN, note=note)
         shapes.add(shape)
+
+
+def state_with_sampled_shapes(job: Job, with_rows: Promise) -> Promise:
+    """Return the first question of `find_half_transaction`, which can share another search.
+
+    If it holds, so does the reading, since real runs commit these shapes. A violation decides nothing.
+    """
+    return _state_with_shapes(with_rows, _recall_shapes(job, with_rows))
+
+
+def _state_with_shapes(with_rows: Promise, shapes: Iterable[str]) -> Promise:
+    """Return the guarantee that transactions of these shapes explain the rows at rest."""
+    return replace(with_rows, words=(WHOLE, *sorted(shapes)))
+
+
+def _recall_shapes(job: Job, promise: Promise) -> frozenset[str]:
+    """Sample the shapes once for all searches of a model."""
+    samples = _get_samples(job.files, job.instance)
+    if promise not in samples:
+        samples[promise] = frozenset(_sample_shapes(job, promise))
+    return samples[promise]
+
+
+@cache_per_instance
+def _get_samples(_files: tuple[Parsed, ...], _instance: Instance) -> dict[Promise, frozenset[str]]:
+    """Return the table of a model's sampled shapes, which the caller fills."""
+    return {}
 
 
 def _sample_shapes(job: Job, promise: Promise) -> set[str]:

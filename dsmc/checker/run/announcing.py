@@ -102,6 +102,13 @@ class Announcer:
                 self._fetched.add(number)
         self.announce_runs()
 
+    def announce_reductions(self) -> None:
+        """Tell the check, once, that its first attempt was too short."""
+        listener = self._known.before_reductions
+        self._known.before_reductions = None
+        if listener:
+            listener()
+
     def announce_verdicts(self, runs: Mapping[int, Run]) -> None:
         """Validate runs, and announce their verdicts without traces.
 
