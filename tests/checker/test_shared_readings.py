@@ -338,3 +338,32 @@ def test_a_reading_that_joins_late_gets_its_run(run_long):
     assert run_long(HALF_ROWS).result("half_transaction").trace
     repeated = HANDED_OVER.replace("b.deliver(number)", "b.deliver(number); b.deliver(number)")
     assert run_long(repeated).result("no_duplication").trace
+
+
+@pytest.mark.parametrize(
+    ("lines", "is_shared"),
+    [
+        ("expect atomicity holds", True),
+        ("expect all hold", True),
+        ("", False),
+    ],
+    ids=["named", "all others", "left open"],
+)
+def test_a_model_with_a_bug_shares_the_readings_that_it_demands(run, lines, is_shared):
+    model = f"model m {{\n expect never violated\n {lines}\n }}"
+    report = run(f"{RELIABLE}\ninvariant never {{ false }}\n{model}")
+    assert not report.surprises
+    assert list_words(report.readings) == [("no_blocking", "holds")]
+    assert has_second_system(report) != is_shared
+
+
+def test_the_readings_of_an_expected_violation_stay_out(spec):
+    text = OVERTAKEN + "model m { expect fifo_order violated; expect all hold }"
+    assert not list_shared(*dsmc.load(spec(text)))
+
+
+def test_a_model_with_a_bug_still_fails_for_a_shared_reading(run):
+    model = "model m { expect never violated; expect atomicity holds }"
+    report = run(f"{UNDECIDED_VOTER}\ninvariant never {{ false }}\n{model}")
+    assert [unmet.property for unmet in report.surprises] == ["no_blocking"]
+    assert report.result("no_blocking").trace
