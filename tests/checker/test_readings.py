@@ -18,7 +18,7 @@ from tests.support.specs.transactions import UNDECIDED_VOTER
 
 CLAUSE = "Shard voted yes and never decides"
 WAIVER = "guarantee atomicity(k) excuses no_blocking"
-SEARCH = "dsmc.checker.readings.decide._Decider._check_guarantees"
+SEARCH = "dsmc.checker.readings.decide._Decider._check_guarantee"
 #: Each replica delivers another command, so `total_order` is vacuous.
 SPLIT = """history b: broadcast<1..2>
 role Replica[2] { on start { b.send(self.index + 1); b.deliver(self.index + 1) } }

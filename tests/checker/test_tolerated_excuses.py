@@ -87,7 +87,7 @@ def test_a_needless_acceptance_fails(list_failures):
 
 
 def test_a_limit_leaves_the_excuses_unknown(list_failures, monkeypatch):
-    search = "dsmc.checker.readings.decide._Decider._check_guarantees"
+    search = "dsmc.checker.readings.decide._Decider._check_guarantee"
     monkeypatch.setattr(search, lambda *_: raise_stop(time_limit(1)))
     (failure,) = list_failures(STREAM % ONE_DUPLICATE)
     assert failure.unknown

@@ -18,7 +18,7 @@ from dsmc.engine.stop import states_limit
 from tests.support.common import ROOT
 
 DATA = ROOT / "tests/data/strict"
-SEARCH = "dsmc.checker.readings.decide._Decider._search_together"
+SEARCH = "dsmc.checker.readings.decide._Decider._search_alone"
 COUNTER = """
 var x: 0..3
 action up when x < 3 { x += 1 }

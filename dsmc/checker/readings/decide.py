@@ -93,7 +93,7 @@ class _Decider:
         self._holding = {result.name for result in report.results if _is_proved(result)}
 
     def decide_all(self, readings: _Readings) -> None:
-        """Decide stuck states, then the readings that can share a search, and last the others.
+        """Decide stuck states, then take what the main search has decided, and last search for the rest.
 
         A reading whose weaker form is violated gets no result, because one run explains both.
         """
@@ -107,11 +107,10 @@ class _Decider:
         self._decide_stuck_states(self._list_due(stuck), self._list_due(holding))
         self._record_shared(filter(self._needs_no_search, others))
 
-        if not (self.report.statistics.applied or self.report.statistics.stopped):
-            # In a larger system, one reading could prevent the reductions that another needs.
-            self._decide([stated for stated in others if stated.can_share], self._search_together)
+        # Each gets its own system, since one reading could prevent the reductions that another needs.
         for stated in sorted(others, key=lambda stated: not stated.can_share):
-            self._decide([stated], self._search_alone)
+            if due := self._list_due([stated]):
+                self._record(due, self._run_limited(self._search_alone, due))
 
     def _record_shared(self, readings: Iterable[StatedReading]) -> None:
         due = self._list_due(list(readings))
@@ -154,12 +153,6 @@ class _Decider:
 
         if stuck or further:
             self._record(stuck, self._run_limited(search, stuck))
-
-    def _decide(self, readings: _Readings, search: Callable[[_Readings], list[Result]]) -> None:
-        """Run a search for those of some readings that are due, and record its results."""
-        due = self._list_due(readings)
-        if due:
-            self._record(due, self._run_limited(search, due))
 
     def _record(self, readings: _Readings, results: list[Result]) -> None:
         for stated, result in zip(readings, results, strict=True):
@@ -205,17 +198,6 @@ class _Decider:
             Result(stated.placeholder, Verdict.UNKNOWN, note=caught.reason) for stated in readings
         ]
 
-    def _search_together(self, readings: _Readings) -> list[Result]:
-        promises = [self._choose_progress(stated) for stated in readings]
-        found = self._check_guarantees(self._variant, promises)
-
-        results = []
-        for stated, promise, result in zip(readings, promises, found, strict=True):
-            is_stuck = result.trace is not None and result.trace.loop is not None
-            statement = write_guarantee(promise) if is_stuck else stated.statement
-            results.append(replace(result, reading=replace(stated, statement=statement)))
-        return results
-
     def _search_alone(self, readings: _Readings) -> list[Result]:
         (stated,) = readings
         promise = stated.promise
@@ -223,16 +205,21 @@ class _Decider:
         match stated.reading.premise:
             case Premise.HEALING:
                 variant, faults = self._stop_healing(promise)
-                (result,) = self._check_guarantees(variant, [promise])
+                result = self._check_guarantee(variant, promise)
                 stated = replace(stated, statement=f"faults {{ {faults} }}")
                 note = f"with `{stated.statement}`" if result.trace else result.note
                 return [replace(result, reading=stated, note=note)]
             case Premise.UNNAMED_KEYS:
                 from dsmc.checker.readings.half_transactions import find_half_transaction
 
-                check = partial(self._check_guarantees, self._variant)
+                check = partial(self._check_guarantee, self._variant)
                 return [find_half_transaction(self._variant.job, promise, check)]
-        return self._search_together(readings)
+
+        promise = self._choose_progress(stated)
+        result = self._check_guarantee(self._variant, promise)
+        is_stuck = result.trace is not None and result.trace.loop is not None
+        statement = write_guarantee(promise) if is_stuck else stated.statement
+        return [replace(result, reading=replace(stated, statement=statement))]
 
     def _choose_progress(self, stated: StatedReading) -> Promise:
         """Return the guarantee of a reading. It forbids stuck states, unless its owner has some already."""
@@ -260,18 +247,11 @@ class _Decider:
         lasting = derive(job, faults=[*faults.others, *faults.partitions])
         return replace(self._variant, job=lasting.job), faults.text
 
-    def _check_guarantees(self, variant: JobVariant, promises: Iterable[Promise]) -> list[Result]:
-        """Check some guarantees in one system, and return for each the worst result of its parts."""
-        promises = tuple(promises)
-        names = [list_properties(self._program, promise) for promise in promises]
-        selected = [name for parts in names for name in parts]
+    def _check_guarantee(self, variant: JobVariant, promise: Promise) -> Result:
+        """Check a guarantee in a system of its own, and return the worst result of its parts."""
+        parts = list_properties(self._program, promise)
         variant = derive(
-            variant.job, properties=selected, guarantees=promises, rewrite=variant.rewrite
+            variant.job, properties=parts, guarantees=[promise], rewrite=variant.rewrite
         )
         report = run_nested(self._check, ProgramVariant.compile(variant), CheckPurpose.READINGS)
-
-        worst = []
-        for parts in names:
-            results = (find_named_result(report, name) for name in parts)
-            worst.append(find_worst(results))
-        return worst
+        return find_worst(find_named_result(report, name) for name in parts)

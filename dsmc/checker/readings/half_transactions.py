@@ -29,7 +29,7 @@ _serial_numbers = count()
 
 
 def find_half_transaction(
-    job: Job, with_rows: Promise, check: Callable[[list[Promise]], list[Result]]
+    job: Job, with_rows: Promise, check: Callable[[Promise], Result]
 ) -> Result:
     """Search for a run whose final rows keep a part of a transaction that was never committed.
 
@@ -42,10 +42,10 @@ def find_half_transaction(
     )
     shapes = set(_recall_shapes(job, with_rows))
     while True:
-        (unexplained_rows,) = check([_state_with_shapes(with_rows, shapes)])
+        unexplained_rows = check(_state_with_shapes(with_rows, shapes))
         if unexplained_rows.verdict is not Verdict.VIOLATED:
             return unexplained_rows
-        (new_commit,) = check([replace(without_rows, words=(KNOWN_SHAPES, *sorted(shapes)))])
+        new_commit = check(replace(without_rows, words=(KNOWN_SHAPES, *sorted(shapes))))
         if new_commit.verdict is Verdict.HOLDS:
             return unexplained_rows
         if new_commit.verdict is Verdict.UNKNOWN:
