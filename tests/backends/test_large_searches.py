@@ -147,6 +147,40 @@ def test_states_of_several_words_have_their_own_keys(runtime, fingerprints):
     assert_is_whole_grid(runtime.explore(TREE, fingerprints=fingerprints))
 
 
+#: Three digits in each layout of a box, as its type and a value with the digits `a`, `b` and `c`.
+BOXES = {
+    "narrow": ("seq<0..2 ** 20>", "[0, a, b, c]"),
+    "wide": ("seq<0..2 ** 40>", "[a, b, c]"),
+    "sparse": ("map<0..2, seq<0..4>>", "[k: [[a, b, c][k]] for k in 0..2]"),
+    "variant": ("(0..4, 0..4, seq<0..4>)", "(a, b, [c])"),
+}
+
+
+@pytest.mark.parametrize("runtime", [{"NODE_CACHE_BITS": 5}], indirect=True, ids=["partly cached"])
+@pytest.mark.parametrize("layout", BOXES)
+def test_boxes_with_postponed_leaves_have_their_own_keys(runtime, layout):
+    """Each state leads to every value, whose chain the cache knows up to a varying length."""
+    box_type, value = BOXES[layout]
+    spec = f"""fun make(a: 0..4, b: 0..4, c: 0..4): {box_type} = {value}
+    var digits: {box_type} = make(0, 0, 0)
+    action write(a in 0..4, b in 0..4, c in 0..4) {{ digits := make(a, b, c) }}
+    """
+    search = runtime.explore(spec)
+    assert search.layout.boxed
+    assert search.counts().states == 5**3
+
+
+def test_a_box_that_extends_its_parents_has_its_own_key(runtime):
+    """Without its postponed leaf, the box equals the parent's. Three cells put an inner node above it."""
+    spec = """var first: seq<0..2 ** 20> = [0]
+    var second: seq<0..1> = []
+    var third: seq<0..1> = []
+    action extend(k in 0..2) when first.len < 5 { first := first + [k] }
+    action fill when second.len == 0 { second := [1]; third := [1] }
+    """
+    assert runtime.explore(spec).counts().states == 2 * (1 + 3 + 9 + 27 + 81)
+
+
 def test_the_node_table_grows_if_each_level_adds_at_most_one_node(runtime):
     spec = """var count: 0..2 ** 60 - 1
     var phase: 0..2 ** 20 - 1

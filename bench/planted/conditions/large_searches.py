@@ -7,6 +7,7 @@ _GROWTH = f"{_TEST}a_growing_table_keeps_each_state_once"
 _KEYS = f"{_TEST}states_of_several_words_have_their_own_keys"
 _WORKERS = f"{_TEST}the_states_of_every_worker_are_collected"
 _RESUME = f"{_TEST}a_search_resumes_with_other_workers"
+_POSTPONED = f"{_TEST}boxes_with_postponed_leaves_have_their_own_keys[narrow-partly cached]"
 _RACE = "backends/test_interleavings.py::test_interleaving"
 
 _SEARCH = "backends.c.runtime.search"
@@ -48,6 +49,16 @@ FAULTS = {
     ),
     "tree compression: a cached node is of the same pair": Fault(
         f"{_KEYS}[tree]", Edit(f"{_STORAGE}.compression", "(cached->pair != pair) | ", "")
+    ),
+    "tree compression: a cached leaf overtakes a postponed one": Fault(
+        _POSTPONED, Edit(f"{_STORAGE}.boxes", "!is_behind_postponed && ", "")
+    ),
+    "tree compression: a box has one postponed leaf": Fault(
+        _POSTPONED, Edit(f"{_STORAGE}.compression", "members = unfinished;", "members = 0;")
+    ),
+    "tree compression: postponed leaves change no slot": Fault(
+        f"{_TEST}a_box_that_extends_its_parents_has_its_own_key",
+        Edit(f"{_STORAGE}.compression", "return changed | unfinished;", "return changed;"),
     ),
     "fingerprints: the last words do not matter": Fault(
         f"{_KEYS}[fingerprints]",

@@ -97,7 +97,7 @@ int dsmc_read_state(search *s, u64 handle, u64 *words)
 		/* Python reads only chains of leaves, even for a box that the search stores in one piece. */
 		shape as_chain = *m->shapes[i];
 		as_chain.is_whole = 0;
-		words[m->packed + i] = compress_box(w, BOX(w->state[m->packed + i]), &as_chain);
+		words[m->packed + i] = compress_box(w, BOX(w->state[m->packed + i]), &as_chain, /* postponed */ NULL);
 	}
 	return 1;
 }

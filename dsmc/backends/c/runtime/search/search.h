@@ -91,6 +91,8 @@ typedef struct key_group {
 	u64 *changed_slots;     /* the same for each slot */
 	node_request *requests; /* the pairs of one height that the cache lacks */
 	u32 request_count;
+	/* Of each member: the leaves that the chain of its box in the current cell still lacks (`storage/boxes.c`) */
+	list postponed_leaves[KEY_GROUP_SIZE];
 } key_group;
 
 /* The state of one thread. It holds no setting: those are read from the search, through a pointer.
@@ -387,7 +389,7 @@ u32 intern_uncached_pair(worker *w, u64 pair);
 void intern_requested_pairs(worker *w);
 
 /* storage/boxes.c */
-u32 compress_box(worker *w, const box *value, const shape *type);
+u32 compress_box(worker *w, const box *value, const shape *type, list *postponed);
 const box *decompress_box(worker *w, u32 reference, const shape *type);
 u32 count_chain_leaves(const search *s, u32 chain);
 void read_chain_leaves(const search *s, u32 chain, u32 count, u32 *leaves);
@@ -424,12 +426,14 @@ void close_covering(search *s);
 
 /* The only entry of a worker's cache in which a pair can be. */
 #define NODE_CACHE_ENTRY(w, pair) (&(w)->node_cache[(pair) * GOLDEN_MULTIPLIER >> (64 - NODE_CACHE_BITS)])
+/* Whether such an entry has the node of a pair. An empty entry has node 0. */
+#define HOLDS_PAIR(cached, wanted) ((cached)->pair == (wanted) && (cached)->node)
 
 /* Return the node that stands for a pair (`storage/nodes.c`). A new pair gets a new node. */
 static inline u32 intern_pair(worker *w, u64 pair)
 {
 	const cached_node *cached = NODE_CACHE_ENTRY(w, pair);
-	if (LIKELY(cached->pair == pair && cached->node)) /* an empty entry has node 0 */
+	if (LIKELY(HOLDS_PAIR(cached, pair)))
 		return cached->node;
 	return intern_uncached_pair(w, pair);
 }

@@ -319,6 +319,8 @@ static void close_trees(worker *w)
 	deallocate(w->group.changed_cells);
 	deallocate(w->group.changed_slots);
 	deallocate(w->group.requests);
+	for (u32 member = 0; member < KEY_GROUP_SIZE; member++)
+		list_free(&w->group.postponed_leaves[member]);
 	deallocate(w->scratch_tree);
 	deallocate(w->scratch_cells);
 }

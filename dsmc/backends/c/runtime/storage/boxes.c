@@ -22,6 +22,11 @@
  *
  * An *item* is the reference of a nested box, or a plain value in pieces of 32 bits, the lowest first.
  *
+ * Each link of a chain needs the node of the one before, so its lookups cannot overlap their waits for memory.
+ * Those of different chains can. A caller with many boxes therefore passes an empty list `postponed`. The chain
+ * is then followed only as far as the worker's cache knows it, and the list receives the remaining leaves, for
+ * the caller to append. If it is NULL, the result is the reference of the whole box.
+ *
  * Correctness: the shape alone selects the layout, and each layout can be decoded. So two boxes of one shape
  * have the same reference exactly if their contents are equal. Generated code gives each value only one form,
  * for example by keeping bags sorted.
@@ -35,30 +40,40 @@ enum { EMPTY_CHAIN = 0 };
 
 /* ---- Compression */
 
-/* Return the reference of a chain with one more leaf. */
-static u32 append_leaf(worker *w, u32 chain, u32 leaf)
+/* Return the reference of a chain with one more leaf, or postpone the leaf and return the chain as it is. */
+static inline u32 append_leaf(worker *w, u32 chain, u32 leaf, list *postponed)
 {
-	return intern_pair(w, MAKE_PAIR(chain, leaf));
+	u64 pair = MAKE_PAIR(chain, leaf);
+	const cached_node *cached = NODE_CACHE_ENTRY(w, pair);
+	int is_behind_postponed = postponed && postponed->count; /* `chain` then lacks the leaves before this one */
+	if (LIKELY(!is_behind_postponed && HOLDS_PAIR(cached, pair)))
+		return cached->node;
+	if (!postponed)
+		return intern_uncached_pair(w, pair);
+
+	if (!list_add(postponed, leaf))
+		abort_out_of_memory(w);
+	return chain;
 }
 
 /* Return the reference of a chain with one more item: a box if it has a `nested` shape, or else `width`
  * bits. */
-static u32 append_item(worker *w, u32 chain, const u64 *item, u32 width, const shape *nested)
+static u32 append_item(worker *w, u32 chain, const u64 *item, u32 width, const shape *nested, list *postponed)
 {
 	if (nested)
-		return append_leaf(w, chain, compress_box(w, BOX(*item), nested));
+		return append_leaf(w, chain, compress_box(w, BOX(*item), nested, NULL), postponed);
 
 	u32 leaf_count = COUNT_LEAVES(width);
 	for (u32 i = 0; i < leaf_count; i++) {
 		u32 half_word = (u32)(item[i / 2] >> (i % 2 * 32));
-		chain = append_leaf(w, chain, half_word);
+		chain = append_leaf(w, chain, half_word, postponed);
 	}
 	return chain;
 }
 
 /* Return the reference of an array whose elements have `width` bits, at most LEAF_BITS. Most bags of messages
  * fit in the inline leaf. */
-static inline u32 compress_narrow(worker *w, const box *array, u32 width)
+static inline u32 compress_narrow(worker *w, const box *array, u32 width, list *postponed)
 {
 	u32 count = array->count;
 	if ((u64)count * width <= LEAF_BITS) {
@@ -71,13 +86,13 @@ static inline u32 compress_narrow(worker *w, const box *array, u32 width)
 	u32 chain = INLINE_LEAF + pack_leaf(array->item, per_leaf, width);
 	for (u32 done = per_leaf; done < count; done += per_leaf) {
 		u32 in_leaf = count - done < per_leaf ? count - done : per_leaf;
-		chain = append_leaf(w, chain, pack_leaf(array->item + done, in_leaf, width));
+		chain = append_leaf(w, chain, pack_leaf(array->item + done, in_leaf, width), postponed);
 	}
 	return chain;
 }
 
 /* Return the reference of a small map of boxes, such as queues, most of which are empty. */
-NOINLINE static u32 compress_sparse(worker *w, const box *map, const shape *type)
+NOINLINE static u32 compress_sparse(worker *w, const box *map, const shape *type, list *postponed)
 {
 	u64 nonempty = 0;
 	for (u32 i = 0; i < type->keys; i++)
@@ -86,45 +101,45 @@ NOINLINE static u32 compress_sparse(worker *w, const box *map, const shape *type
 	u32 chain = INLINE_LEAF + (u32)nonempty;
 	for (; nonempty; nonempty &= nonempty - 1) {
 		const box *entry = BOX(map->item[lowest(nonempty)]);
-		chain = append_leaf(w, chain, compress_box(w, entry, type->of));
+		chain = append_leaf(w, chain, compress_box(w, entry, type->of, NULL), postponed);
 	}
 	return chain;
 }
 
 /* Return the reference of a variant: the chain of its tag and its fields. */
-NOINLINE static u32 compress_variant(worker *w, const box *variant, const shape *type)
+NOINLINE static u32 compress_variant(worker *w, const box *variant, const shape *type, list *postponed)
 {
 	u32 tag = (u32)variant->item[0];
-	u32 chain = append_leaf(w, EMPTY_CHAIN, tag);
+	u32 chain = append_leaf(w, EMPTY_CHAIN, tag, postponed);
 	for (u32 i = 0; i < type->counts[tag]; i++) {
 		const part *field = &type->parts[tag][i];
-		chain = append_item(w, chain, variant->item + field->at, field->bits, field->of);
+		chain = append_item(w, chain, variant->item + field->at, field->bits, field->of, postponed);
 	}
 	return chain;
 }
 
 /* Return the reference of an array of boxes or of wide elements. */
-NOINLINE static u32 compress_array(worker *w, const box *array, const shape *type)
+NOINLINE static u32 compress_array(worker *w, const box *array, const shape *type, list *postponed)
 {
 	u64 element_words = words_of(type->bits);
 	u32 chain = EMPTY_CHAIN;
 	for (u32 i = 0; i < array->count; i++)
-		chain = append_item(w, chain, array->item + i * element_words, type->bits, type->of);
+		chain = append_item(w, chain, array->item + i * element_words, type->bits, type->of, postponed);
 	return chain;
 }
 
-/* Return the reference of a box, in the layout that its shape selects. */
-u32 compress_box(worker *w, const box *value, const shape *type)
+/* Return the reference of a box, in the layout that its shape selects, but without any `postponed` leaves. */
+u32 compress_box(worker *w, const box *value, const shape *type, list *postponed)
 {
 	if (is_narrow(type))
-		return compress_narrow(w, value, NARROW_WIDTH(type));
+		return compress_narrow(w, value, NARROW_WIDTH(type), postponed);
 	if (type->is_whole)
 		return intern_box(w, value); /* it is stored in one piece, and not as a chain */
 	if (is_sparse(type))
-		return compress_sparse(w, value, type);
+		return compress_sparse(w, value, type, postponed);
 	if (type->cases)
-		return compress_variant(w, value, type);
-	return compress_array(w, value, type);
+		return compress_variant(w, value, type, postponed);
+	return compress_array(w, value, type, postponed);
 }
 
 /* ---- Decompression */

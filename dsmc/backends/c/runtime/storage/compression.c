@@ -166,7 +166,7 @@ static inline u32 compress_cell(worker *w, u32 index, u64 value)
 {
 	const tree_plan *plan = &w->search->tree;
 	if (plan->shapes[index]) /* only a box has a shape, which is its type */
-		return compress_box(w, BOX(value), plan->shapes[index]);
+		return compress_box(w, BOX(value), plan->shapes[index], /* postponed */ NULL);
 	if (index < plan->word_nodes)
 		return intern_pair(w, value);
 	return (u32)value; /* a short last word stands for itself */
@@ -272,8 +272,30 @@ static inline void request_nodes(worker *w, u32 slot, u64 members, const void *p
 	}
 }
 
+/* Append the postponed leaves to the chains in one slot, for each member of the group in the bit set `members`.
+ * Each round adds one leaf to every unfinished chain, so that the lookups of a round are independent. */
+NOINLINE static void append_postponed_leaves(worker *w, u32 slot, u64 members)
+{
+	const u32 *chains = w->group.trees + slot;
+	u64 tree_stride = w->search->tree.slot_stride;
+	u64 pairs[KEY_GROUP_SIZE];
+
+	for (u64 round = 0; members; round++) {
+		u64 unfinished = 0;
+		for (u64 remaining = members; remaining; remaining &= remaining - 1) {
+			u64 member = (u64)lowest(remaining);
+			const list *leaves = &w->group.postponed_leaves[member];
+			pairs[member] = MAKE_PAIR(chains[member * tree_stride], leaves->items[round]);
+			unfinished |= (u64)(round + 1 < leaves->count) << member;
+		}
+		request_nodes(w, slot, members, pairs, sizeof *pairs);
+		intern_requested_pairs(w);
+		members = unfinished;
+	}
+}
+
 /* Compress the box in one cell, for each member of the group in the bit set `members`. Return the set of
- * those whose slot has changed: a box at a new address may still have the parent's contents. */
+ * those whose slot may have changed: a box at a new address may still have the parent's contents. */
 static inline u64 compress_group_boxes(worker *w, u32 cell, u64 members)
 {
 	const tree_plan *plan = &w->search->tree;
@@ -281,14 +303,22 @@ static inline u64 compress_group_boxes(worker *w, u32 cell, u64 members)
 	u32 *slots = w->group.trees + plan->slot_of[cell];
 
 	u64 changed = 0;
+	u64 unfinished = 0;
 	for (; members; members &= members - 1) {
 		u64 member = (u64)lowest(members);
-		u32 reference = compress_box(w, BOX(boxes[member * plan->cell_stride]), plan->shapes[cell]);
+		list *postponed = &w->group.postponed_leaves[member];
+		postponed->count = 0;
+		u32 reference = compress_box(w, BOX(boxes[member * plan->cell_stride]), plan->shapes[cell], postponed);
+		unfinished |= (u64)(postponed->count != 0) << member;
+
 		u32 *slot = &slots[member * plan->slot_stride];
 		changed |= (u64)(reference != *slot) << member;
 		*slot = reference;
 	}
-	return changed;
+
+	if (unfinished)
+		append_postponed_leaves(w, plan->slot_of[cell], unfinished);
+	return changed | unfinished;
 }
 
 /* Fill the slots of the changed cells in all trees of the group. For the slot of each cell, note in
