@@ -6,6 +6,7 @@ _HEADERS = "backends/test_model_headers.py::test_"
 _ARENA = f"{_HEADERS}symmetry[ties_free_boxes_only_within_a_chunk]"
 _CACHE = f"{_HEADERS}symmetry[collisions_in_the_cache_change_no_ranking]"
 _WIDE_SETS = f"{_HEADERS}stubborn_sets_of_several_words_are_those_of_python"
+_FORMS = "backends/test_symmetry_c.py::test_faster_code_keeps_the_forms_of_format3"
 _CAPACITIES = "symbolic/test_capacities.py::test_"
 
 _MODEL = "backends.c.runtime.model"
@@ -31,6 +32,16 @@ FAULTS = {
     ),
     "symmetry in C: a cached ranking is of the same candidates": Fault(
         _CACHE, Edit(f"{_MODEL}.ranking", " || cached->candidates != remaining", "")
+    ),
+    "symmetry in C: the rank of an element of a small set is only its names": Fault(
+        f"{_FORMS}[(bool, Side)]",
+        Edit("backends.c.codegen.renaming", "[str(start), *shares]", '["0", *shares]'),
+    ),
+    "symmetry in C: the elements of a set have one hash": Fault(
+        f"{_FORMS}[(bool, Side)]",
+        Edit(
+            "backends.c.codegen.seeing", "all(entry == first for entry in entries)", 'kind == "u64"'
+        ),
     ),
     "stubborn sets in C: all members are in the first word": Fault(
         _WIDE_SETS, Edit(f"{_MODEL}.stubborn", "if (word == SET_WORDS)", "if (word > 0)")

@@ -26,15 +26,17 @@ class Canonical:
     """Generates `canonical` for some symmetric types."""
 
     def __init__(
-        self, system: System, layout: Layout, pool: Pool, types: tuple[Symmetric, ...]
+        self, system: System, layout: Layout, pool: Pool, types: tuple[Symmetric, ...], *,
+        for_format3: bool = False,
     ) -> None:  # fmt: skip
         self._variables = tuple((v.name, v.type) for v in system.variables)
         self._system = system
         self._layout = layout
         self._pool = pool
+        self._for_format3 = for_format3
         self._pinned = count_pinned(types)
         self._types = tuple(self._pinned)
-        self._renaming = Renaming(pool, self._types)
+        self._renaming = Renaming(pool, self._types, for_format3=for_format3)
         self._named = {n: of for n, of in self._variables if self._renaming.touches(of)}
         renamed = frozenset(self._types)
         self._relational = {n: of for n, of in self._named.items() if not tells_all(of, renamed)}
@@ -141,7 +143,9 @@ class Canonical:
         return _function("int is_automorphism(ctx *c, const u64 *s, const u16 *to)", w)
 
     def _look(self, *, relational: bool) -> Seeing:
-        seeing = Seeing(self._pool, self._renaming.first, relational=relational)
+        seeing = Seeing(
+            self._pool, self._renaming.first, relational=relational, for_format3=self._for_format3
+        )
         for name, type in self._named.items():
             if (name in self._relational) == relational:
                 seeing.add_variable(type, self._value(seeing.w, name, type))

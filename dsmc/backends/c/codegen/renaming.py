@@ -11,7 +11,7 @@ from dsmc.backends.c.codegen import parts
 from dsmc.backends.c.codegen.layout import Form, form, words
 from dsmc.backends.c.codegen.pool import Pool
 from dsmc.backends.c.codegen.writer import Writer
-from dsmc.backends.codec import rank_of
+from dsmc.backends.codec import rank_of, width
 from dsmc.base.escaping import escape_c
 from dsmc.ir import types as t
 from dsmc.ir.types import Type, Value
@@ -19,13 +19,16 @@ from dsmc.reduce.symmetry.permute import Named, names_in
 
 #: A name in an element: its type, its ordinal, by how much one more moves the element's rank.
 Spot = tuple[Named, int, int]
+#: A set over at most this many values is renamed without a loop, whose end would often be mispredicted.
+_SMALL_SET = 8
 
 
 class Renaming:
     """Writes the functions for the types that contain names of some types."""
 
-    def __init__(self, pool: Pool, types: tuple[Named, ...]) -> None:
+    def __init__(self, pool: Pool, types: tuple[Named, ...], *, for_format3: bool) -> None:
         self._pool = pool
+        self._for_format3 = for_format3
         self._types = frozenset(types)
         sizes = accumulate((of.size for of in types), initial=0)
         self.first = dict(zip(types, sizes, strict=False))
@@ -170,6 +173,9 @@ class Renaming:
         return "out"
 
     def _set(self, w: Writer, type: t.Set, of: Type) -> str:
+        if not self._for_format3 and (moved_bits := self._move_each_bit(type)):
+            return moved_bits
+
         is_word = form(type) is Form.WORD
         w.line("u64 out = 0;" if is_word else f"clear(out, {words(type)});")
         for rank in parts.each_rank(w, type, "v"):
@@ -178,6 +184,25 @@ class Renaming:
                 f"out |= 1ull << {at};" if is_word else f"out[{at} >> 6] |= 1ull << ({at} & 63);"
             )
         return "out"
+
+    def _move_each_bit(self, type: t.Set) -> str | None:
+        """Return one expression that renames the set `v`, if it is small and the new ranks are sums.
+
+        For a set of three servers, it has `(v >> 2 & 1) << (0 + to[2] * 1)` and two more such terms.
+        """
+        if width(type) > _SMALL_SET:
+            return None
+
+        terms = []
+        for rank, element in enumerate(t.values(type.of)):
+            found = self._spots(type.of, element)
+            if found is None:
+                return None
+            start, spots = found
+            shares = [f"to[{self.first[of] + ordinal}] * {share}" for of, ordinal, share in spots]
+            new_rank = " + ".join([str(start), *shares])
+            terms.append(f"(v >> {rank} & 1) << ({new_rank})")
+        return " | ".join(terms)
 
     # ------------------------------------------------------------ ranks of elements and keys
 

@@ -49,10 +49,13 @@ _EMPTY = _Fact()
 class Seeing:
     """Writes a function body that adds the facts of variables to the signatures."""
 
-    def __init__(self, pool: Pool, first: Mapping[Named, int], *, relational: bool) -> None:
+    def __init__(
+        self, pool: Pool, first: Mapping[Named, int], *, relational: bool, for_format3: bool
+    ) -> None:
         self._pool = pool
         self._first = first
         self._relational = relational
+        self._for_format3 = for_format3
         self._repeats = False  # can a name occur twice in a fact of the current variable?
         self._weights = 0
         self.w = Writer()
@@ -145,7 +148,7 @@ class Seeing:
             return self._split_variant(type, value, names)
         if isinstance(type, t.NodeId):
             rows = [self._split_constant(type, node) for node in t.values(type)]
-            self.w.line(f"{names[0]} = {self._tabulate_names(rows, 0)}[{value}];")
+            self.w.line(f"{names[0]} = {self._tabulate('u16', _list_names(rows, 0))}[{value}];")
             return f"{self._tabulate('u64', [rest for rest, _ in rows])}[{value}]"
         if isinstance(type, t.Role | t.Symbols):
             self.w.line(f"{names[0]} = {self._first[type]} + {value};")
@@ -238,9 +241,10 @@ class Seeing:
             self._visit(type, f"{self._pool.members(type)}[{rank}]", outer)
             return outer
         rows = [self._split_constant(type, value) for value in t.values(type)]
-        hashes = self._tabulate("u64", [_hash(rest) for rest, _ in rows])
-        names = [self._tabulate_names(rows, i) for i in range(self._count_names(type))]
-        return outer.extend([f"{hashes}[{rank}]"], [f"{table}[{rank}]" for table in names])
+        hashed = self._look_up("u64", [_hash(rest) for rest, _ in rows], rank)
+        columns = [_list_names(rows, at) for at in range(self._count_names(type))]
+        names = [self._look_up("u16", column, rank) for column in columns]
+        return outer.extend([hashed], names)
 
     def _split_constant(self, type: Type, value: Value) -> tuple[object, list[int]]:
         """Return a flat value without its names, and the names."""
@@ -255,13 +259,31 @@ class Seeing:
             return 0, [self._first[type] + value]
         return encode(type, value), []
 
-    def _tabulate_names(self, rows: Sequence[tuple[object, list[int]]], at: int) -> str:
-        return self._tabulate("u16", [ns[at] if at < len(ns) else "NAMES" for _, ns in rows])
+    def _look_up(self, kind: str, entries: Sequence[int | str], index: str) -> str:
+        """Return the expression for the entry at an index. It reads a table only if the entries need one.
+
+        An element is often just a name in a record. All have the same hash then, which the compiler can
+        multiply in advance, and their names are consecutive.
+        """
+        if self._for_format3:
+            return f"{self._tabulate(kind, entries)}[{index}]"
+
+        first = entries[0]
+        if all(entry == first for entry in entries):
+            return str(first)
+        if isinstance(first, int) and list(entries) == list(range(first, first + len(entries))):
+            return f"({first} + {index})"
+        return f"{self._tabulate(kind, entries)}[{index}]"
 
     def _tabulate(self, kind: str, entries: Sequence[object]) -> str:
         name = self.w.name("table")
         self.w.line(f"static const {kind} {name}[] = {{{', '.join(map(str, entries))}}};")
         return name
+
+
+def _list_names(rows: Sequence[tuple[object, list[int]]], at: int) -> list[int | str]:
+    """Return the name at one position of each split value, or `NAMES` where it has fewer."""
+    return [names[at] if at < len(names) else "NAMES" for _, names in rows]
 
 
 def _hash(value: object) -> str:
