@@ -185,6 +185,12 @@ def early_open_loops(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
+def no_work_edges(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Leave stuck states to the other methods, as if the search at rest had kept no edges of work."""
+    monkeypatch.setattr("dsmc.checker.strategies.queries._can_show_work_ends", lambda *_: False)
+
+
+@pytest.fixture
 def second_worker() -> Iterator[ScriptedRuntime]:
     """Give a test of threads a runtime that has them, and fail unless a second worker expands a state.
 

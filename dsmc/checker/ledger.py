@@ -51,7 +51,8 @@ audited; they decide no property by a proof.
 
 All proofs but 10 judge `never stuck` only at rest, so `stuck.verdicts` withdraws one unless no other
 state is stuck. `stuck.driver` accepts and audits the evidence for that: a complete graph, explicit or
-symbolic, in which work leads from every state to the goal or to a lower rank; or a proof that needs no graph.
+symbolic, in which work leads from every state to the goal or to a lower rank; a search at rest without a
+cycle of work (`stuck.acyclic`); or a proof that needs no graph.
 They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can catch up.
 
 A run of a smaller instance enters the ledger if it replays (`smaller.confirming`). Their proofs never do.

@@ -24,6 +24,8 @@ class Goal(Frozen):
     untraced: frozenset[int] = frozenset()
     #: Visit every state, even after all properties are hit.
     exhaustive: bool = False
+    #: Also find out whether the steps of work have a cycle. An engine may ignore this, and `restrict` does.
+    records_work: bool = False
 
     def is_reached(self, hit: frozenset[int]) -> bool:
         """Return whether these hits leave nothing to search for."""

@@ -12,6 +12,7 @@ from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.stuck import verdicts
+from dsmc.checker.strategies.stuck.acyclic import AcyclicWork
 from dsmc.checker.strategies.stuck.driver import Driver, Proof
 from dsmc.checker.strategies.stuck.fresh import FreshMessages
 from dsmc.checker.strategies.stuck.methods import (
@@ -113,7 +114,8 @@ def test_the_law_runs_every_method():
         }
 
     shipped = {kind for kind in list_descendants(Method) if kind.__module__.startswith("dsmc.")}
-    assert shipped == set(map(type, METHODS.values()))
+    # The one that needs the edges of the search at rest has the law `acyclic-work`.
+    assert shipped == {AcyclicWork, *map(type, METHODS.values())}
 
 
 @pytest.mark.parametrize("method", [NearestStates(), FreshMessages()], ids=["graph", "fresh"])

@@ -181,6 +181,7 @@ def test_only_an_accepted_reading_has_a_budget(run, monkeypatch):
 
 
 @pytest.mark.parametrize(("engine", "outcome"), [("python", "proved"), ("c", "complete")])
+@pytest.mark.usefixtures("no_work_edges")
 def test_a_proof_that_work_ends_comes_first_unless_the_graph_is_cheap(run, engine, outcome):
     countdown = LONG.replace("(5 * n + 1) mod 4096", "n - 1").replace("= 1", "= 4095")
     report = run(countdown, engine=engine)

@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import TracedStep
 from dsmc.checker.findings import FaultlessRun, Findings, SearchOutcome
 from dsmc.checker.ledger import Bounded, CaseFound, Entry, Ledger, Open, Proved, RunFound
 from dsmc.engine.machine import State
-from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics
+from dsmc.engine.outcome import NOT_TOLD, Engine, Pump, ReductionList, Run, Statistics, WorkEdges
 from dsmc.engine.stop import Cause, Stop
 from dsmc.search.loop import restore_certificate
 from dsmc.search.result import Exhausted
@@ -113,6 +113,7 @@ def _statistics_data(statistics: Statistics) -> dict[str, Any]:
         "engine": [engine.name, engine.compiler, engine.threads, "", engine.is_mixed],
         "reductions": statistics.reductions.items,
         "brief": statistics.reductions.brief,
+        "work_edges": statistics.work_edges.value,
     }
 
 
@@ -123,6 +124,7 @@ def _statistics(
     applied: Any,
     brief: Any = (),
     false_alarms: Any = (),
+    work_edges: Any = WorkEdges.UNKNOWN,
     **plain: Any,
 ) -> Statistics:
     return Statistics(
@@ -132,6 +134,7 @@ def _statistics(
         reductions=ReductionList(reductions, brief),
         applied=tuple(applied),
         false_alarms=tuple(false_alarms),
+        work_edges=WorkEdges(work_edges),
     )
 
 

@@ -59,6 +59,8 @@ class Rewriting(Frozen):
     postponed: frozenset[Route] = frozenset()
     #: The variables that a reduction may read where no step of the source does.
     relied_on: frozenset[str] = frozenset()
+    #: See `Applied`.
+    keeps_endless_work: bool = False
 
     def keeps_length(self, prop: y.Property) -> bool:
         """Return whether a shortest reduced run that decides the property is a shortest run of the source.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from tests.support.laws import (
+    acyclic_work,
     added_faults,
     asking,
     assumptions,
@@ -56,6 +57,7 @@ from tests.support.laws.respelling import comparison as respelling
 from tests.support.laws.respelling import details, warnings
 
 _MODULES = (
+    acyclic_work,
     added_faults,
     asking,
     assumptions,

@@ -40,6 +40,7 @@ PARTS = (
     "storage/keys.c",
     "storage/fingerprints.c",
     "storage/records.c",
+    "search/work_edges.c",
     "search/expand.c",
     "storage/growth.c",
     "search/worker.c",

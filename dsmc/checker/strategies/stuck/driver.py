@@ -226,7 +226,7 @@ class Driver:
         decided = tuple(name for name in was_open if name not in self.open)
         if findings.graph:
             self._log(method.name, cost, decided=decided, graph=findings.graph)
-        else:
+        elif method.is_logged:
             summary = "proved" if decided else "not proved"
             self._log(method.name, cost, decided=decided, summary=summary)
         return findings, cost.work

@@ -118,6 +118,11 @@ struct ctx {
 	u32 is_tracing;         /* whether a trace is being rebuilt, for which `expand` ignores stubborn sets */
 	ranking *rankings;      /* 1 << RANKING_BITS entries, at first all zero */
 	void *workspace;        /* of a symbolic model (`symbolic/paths.h`) */
+
+	/* Where the steps of work end, if `expand` was generated to say so (`search/work_edges.c`) */
+	const u64 *buffer; /* the start of the buffer of successors */
+	u64 work_words;    /* the words in it after the last action of work */
+	u64 work_count;    /* `count` at that point */
 };
 
 /* The size of one choice in `ctx.choice`. */

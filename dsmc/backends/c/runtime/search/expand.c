@@ -254,6 +254,7 @@ static void insert_buffered(worker *w)
 	const table *visited = &w->search->visited;
 	u64 count;
 	const u64 *keys = finish_buffered_keys(w, &count);
+	resolve_work_records(w, keys);
 
 	/* Stages 3 and 4. The loop repeats only if the visited set grows, which may change its layout. */
 	w->prefetched_count = 0;
@@ -299,6 +300,8 @@ void store_successors_early(worker *w)
 {
 	ctx *c = &w->ctx;
 	ctx interrupted = *c;
+	if (w->search->has_parents)
+		give_up_work_records(w->search); /* a record needs all successors of its state in the buffer */
 	u64 *own_choices = allocate(c->room * CHOICE_BYTES);
 	if (!own_choices)
 		abort_out_of_memory(w);

@@ -89,7 +89,12 @@ static void expand_states(worker *w, u64 position, u64 count)
 		if (are_compressed && remaining > PREFETCH_DISTANCE / 2)
 			prefetch_grandchildren(s, s->states.items[position + PREFETCH_DISTANCE / 2]);
 
-		expand_state(w, get_handle(s, position));
+		u64 handle = get_handle(s, position);
+		u64 words_before = (u64)(w->ctx.out - w->successors);
+		u64 steps_before = w->ctx.count;
+		expand_state(w, handle);
+		if (LOAD(&s->records_work))
+			add_work_record(w, handle, words_before, steps_before);
 		store_full_batch(w);
 		position = next_position(s, position);
 	}

@@ -136,6 +136,10 @@ typedef struct worker {
 	u32 current_chunk;
 	list large_boxes; /* the addresses of the boxes that were allocated separately */
 
+	/* The edges of work from the states that it has expanded (`search/work_edges.c`) */
+	list work_records;
+	u64 resolved_work_words; /* the start of the records whose successors have no keys yet */
+
 	/* Results, which the driver collects */
 	list new_states;      /* for the next level, in the format of `search.states` */
 	u64 new_count;        /* the states in that list */
@@ -280,6 +284,9 @@ struct search {
 	u32 is_out_of_memory; /* states may have been lost, so the level must never be finished */
 	u32 is_abandoned;     /* a state was left half expanded, with the same consequence */
 
+	/* Whether the edges of work are recorded. Any worker may STORE 0, and nothing sets it again. */
+	u32 records_work;
+
 	/* Written under `barrier.lock` while threads run. `active` and `waiting` are also polled with LOAD. */
 	growth_barrier barrier;
 	growth growth;
@@ -347,6 +354,11 @@ void store_successors(worker *w);
 void store_full_batch(worker *w);
 void store_successors_early(worker *w);
 void store_initial_states(worker *w);
+
+/* search/work_edges.c */
+void add_work_record(worker *w, u64 handle, u64 words_before, u64 steps_before);
+void resolve_work_records(worker *w, const u64 *keys);
+void give_up_work_records(search *s);
 
 /* search/worker.c */
 int open_worker(worker *w, search *s);

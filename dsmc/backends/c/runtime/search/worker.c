@@ -88,6 +88,7 @@ static int resize_successor_buffer(worker *w, u64 capacity)
 	int is_resized = resize_word_array(&w->successors, capacity * w->search->model->words + padding)
 	    && resize_word_array(&w->keys, capacity)
 	    && resize_word_array(&w->orbit_sizes, capacity);
+	w->ctx.buffer = w->successors;
 	if (is_resized)
 		w->successor_capacity = capacity;
 	return is_resized;
@@ -276,6 +277,7 @@ static void close_buffers(worker *w)
 	deallocate(w->orbit_sizes);
 	list_free(&w->new_states);
 	list_free(&w->outside);
+	list_free(&w->work_records);
 
 	free_listed(&w->chunks);
 	list_free(&w->chunks);
