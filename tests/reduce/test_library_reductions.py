@@ -30,7 +30,7 @@ CALLS = {
         "call_until_answered(Server, true)",
     ],
     "Queue": ["publish(true)", "publish_ordered(1, true)", "extend(true)", "ack()"],
-    "Topic": ["publish(0, true)", "commit(0, 0)", "join(0)", "leave()"],
+    "Topic": ["publish(0, true)", "flush()", "commit(0, 0)", "join(0)", "leave()"],
     "Database": [
         "begin()",
         "commit()",
