@@ -179,7 +179,7 @@ def add_up_opening(initial: Value) -> Fraction:
     if None in exact:
         help = "give a total such as 100, or the balances, such as '{0 100, 1 0}'"
         refuse_all("`--initial` is neither a total nor a map of balances in EDN", help)
-    return sum(filter(None, exact), Fraction())
+    return Fraction(sum(filter(None, exact)))
 
 
 @_accept("transfer", "read")
