@@ -5,6 +5,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.defects import STRICT
+from dsmc.base.work import add_work
 from dsmc.checker.api import compile_job, program_of
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.run.runner import Runner
@@ -15,6 +16,7 @@ from dsmc.checker.strategies.stuck.methods import StuckQuestion
 from dsmc.checker.strategies.stuck.regions import NearestRegions, RegionGraph
 from dsmc.engine.doubts import ReductionError
 from dsmc.search.symbolic.escapes.backward import GoodValues
+from dsmc.search.symbolic.escapes.solving import solve
 from dsmc.traces.runs.stuck import get_work_explorer
 from tests.support.common import ROOT
 from tests.support.laws.stuck_methods import WAYS, answer_alone, run_alone
@@ -220,3 +222,14 @@ def test_an_undecided_reading_is_no_excuse(job, small_budget):
     result = report.result("settles")
     assert (result.word, result.excuses) == ("holds", ())
     assert [failure.unknown for failure in report.surprises] == [True]
+
+
+def test_a_search_for_ways_out_that_outlasts_its_first_try_is_repeated(spec, monkeypatch):
+    def solve_slowly(*arguments):
+        add_work(2.0)
+        return solve(*arguments)
+
+    monkeypatch.setattr(region_graphs, "solve", solve_slowly)
+    (job,) = load(spec(write_debt("timeout pay when due > 0 { due -= 1 }" + BLINK)))
+    report = check(job, Options(threads=1))
+    assert {result.word for result in report.results} == {"holds"}

@@ -95,7 +95,7 @@ class Driver:
         self.setting = Setting(abstraction, _choose_reductions(check, question))
         self.answers = dict.fromkeys(question.names, StuckAnswer(doubt=Doubt.NOT_EXAMINED))
         self.has_seen_loop = False
-        #: Whether the last graph of the whole program was complete, so that no search would show more.
+        #: Whether the last graph of the whole program was fully examined, so that no search would show more.
         self.has_whole_graph = False
         #: The work that has been charged to the budget.
         self._spent = 0.0
@@ -272,7 +272,7 @@ class Driver:
         """Turn findings into answers. Nothing else accepts a proof."""
         self.has_seen_loop |= findings.has_loop
         if method.is_general and findings.graph:
-            self.has_whole_graph = findings.graph.complete
+            self.has_whole_graph = findings.graph.complete and not findings.needs_more_work
         unmet = find_unmet_condition(method, abstraction, findings)
 
         for name, outcome in findings.outcomes.items():

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable
 from functools import partial
 from typing import NamedTuple
 
-from dsmc.base.work import limit_work
+from dsmc.base.work import is_out_of_work, limit_work
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.checker.strategies.stuck.counterexamples import list_goals, make_subject
 from dsmc.checker.strategies.stuck.methods import (
@@ -73,6 +73,8 @@ def report_graph(
         growing = add_guessed_kinds(case.task, growth.kinds(case.request.machine, pump))
 
     outcomes = {}
+    is_short_turn = case.task.work < SOLVER_WORK
+    is_cut_short = False
     for prop in case.request.part.system.properties:
         if not isinstance(prop, y.Temporal):
             continue
@@ -81,7 +83,16 @@ def report_graph(
             continue
         with limit_work(min(SOLVER_WORK, case.task.work)):
             outcomes[prop.name] = judge(prop)
-    return Findings(outcomes, graph=graph, is_growing=bool(growing), audits=(case.audit,))
+            if is_short_turn and is_out_of_work():
+                is_cut_short = True
+
+    return Findings(
+        outcomes,
+        graph=graph,
+        is_growing=bool(growing),
+        is_analysis_cut_short=is_cut_short,
+        audits=(case.audit,),
+    )
 
 
 def list_questions(prop: y.Temporal, *, for_good: bool) -> list[Question]:
