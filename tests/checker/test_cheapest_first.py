@@ -2,8 +2,14 @@
 
 import pytest
 
-from dsmc import Options, Reductions, load
-from dsmc.checker.api import check, check_design
+from dsmc import Limits, Options, Reductions, load
+from dsmc.base.frozen import replace
+from dsmc.checker.api import check, check_design, compile_job, program_of
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import list_holding
+from dsmc.checker.strategies.stuck.driver import Driver
+from dsmc.checker.strategies.stuck.search import StuckQuestion, find_stuck_states
 from dsmc.frontend import lower as lowering
 from tests.support.common import ROOT
 
@@ -13,6 +19,11 @@ var b: 0..60 = 0
 fair action left when a < 60 { a += 1 }
 fair action right when b < 60 { b += 1 }
 never stuck done { a + b == 120 }
+"""
+PINGS = """message Ping
+role Client { timeout retry { send Ping to Server } }
+role Server { var has_heard: bool = false; on Ping { has_heard := true } }
+never stuck answered { Server.has_heard }
 """
 SAGA = """history s: saga<1..1>
 role Shop {
@@ -96,3 +107,24 @@ def test_a_graph_that_is_too_large_for_its_early_turn_is_finished_later():
     ]
     assert graphs == [False, True]
     assert report.result("drained").word == "holds"
+
+
+@pytest.mark.parametrize(
+    ("applied", "growing", "first"),
+    [
+        (("symmetry",), (), "state graph"),
+        (("symmetry", "late"), (), "termination of work"),
+        (("symmetry",), ("Ping",), "fresh messages"),
+        (("saturation",), ("Ping",), "fresh messages"),
+    ],
+)
+def test_the_search_at_rest_chooses_the_first_method(spec, monkeypatch, applied, growing, first):
+    (job,) = load(spec(PINGS))
+    at_rest = replace(check(job, Options(threads=1, engine="c")).statistics, applied=applied)
+    question = StuckQuestion(program_of(job), compile_job(job), ("answered",), at_rest)
+    methods = []
+    monkeypatch.setattr(Driver, "apply", lambda _, method, _work: methods.append(method.name))
+
+    context = CheckContext(job, Options(), Runner(Limits()))
+    find_stuck_states(context, question._replace(growing=frozenset(growing)), list_holding)
+    assert methods[0] == first

@@ -5,8 +5,13 @@ import pytest
 from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job, program_of
+from dsmc.checker.nested import CheckContext
+from dsmc.checker.run.runner import Runner
+from dsmc.checker.strategies.explicit import list_holding
 from dsmc.checker.strategies.stuck.fresh import FreshMessages
 from dsmc.checker.strategies.stuck.methods import StuckQuestion
+from dsmc.checker.strategies.stuck.search import find_stuck_states
+from dsmc.engine.outcome import Statistics
 from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.common import ROOT
@@ -23,6 +28,11 @@ role Peer[2] {
 }
 never stuck agree { forall p in Peer: p.version == writes }
 """
+#: The counter makes its graphs large enough for pauses.
+COUNTING_GOSSIP = GOSSIP.replace("Peer[2]", "Peer[3]").replace(
+    "{ forall", "{ ticks == 300 and forall"
+)
+COUNTING_GOSSIP += "var ticks: 0..300 = 0\nfair action count when ticks < 300 { ticks += 1 }\n"
 MERGE = "version := max(version, n)"
 ONE_WAY = GOSSIP.replace("others) {", "others) when self == Peer.1 {")
 SENT_ONCE = GOSSIP.replace("others) {", "others) when version == 0 {").replace(
@@ -212,3 +222,36 @@ def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():
     assert report.result("exact").word == "violated"
     graphs = [entry.statistics for entry in report.attempts if entry.description == "state graph"]
     assert graphs[-1].cause is Cause.STATE_BUDGET
+
+
+def search_after_saturation(job, monkeypatch, text):
+    """Return the answer for gossip whose search at rest has needed saturation, and the attempts."""
+    monkeypatch.setattr("dsmc.checker.strategies.stuck.search._FRESH_WORK", 0.001)
+    monkeypatch.setattr("dsmc.checker.strategies.stuck.search._FIRST_GRAPH_WORK", 0.01)
+    gossip = job(text)
+    at_rest = Statistics(1, 0, 1, 0, 0, complete=True, applied=("saturation",))
+    question = StuckQuestion(
+        program_of(gossip), compile_job(gossip), ("agree",), at_rest, frozenset({"State"})
+    )
+    context = CheckContext(gossip, Options(threads=1, engine="c"), Runner(Limits()))
+    return find_stuck_states(context, question, list_holding)["agree"], context.runner.log
+
+
+def test_after_saturation_it_resumes_after_each_turn_of_the_whole_graph(job, monkeypatch):
+    answer, (*turns, last) = search_after_saturation(job, monkeypatch, COUNTING_GOSSIP)
+    assert answer.proof.method == last.description == FreshMessages.name
+    assert {turn.description for turn in turns} == {"state graph"}
+    assert last.statistics.states > sum(turn.statistics.states for turn in turns)
+
+
+def test_a_turn_of_the_whole_graph_that_finds_a_stuck_state_ends_it(job, monkeypatch):
+    text = COUNTING_GOSSIP.replace("when ticks < 300", "when ticks < 300 and not is_broken")
+    text = text.replace("in others) {", "in others) when not is_broken {")
+    text += """var is_broken: bool = false
+var is_lit: bool = false
+action wreck { is_broken := true }
+fair action blink when is_broken { is_lit := not is_lit }
+"""
+    answer, attempts = search_after_saturation(job, monkeypatch, text)
+    assert answer.counterexample
+    assert {attempt.description for attempt in attempts} == {"state graph"}

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.checker.nested import CheckContext
-from dsmc.engine.progress import Progress, Watcher
+from dsmc.engine.progress import Progress, Watcher, list_milestones
+
+#: Is called during a search with its work so far, and may do other work before the search resumes.
+Pause: TypeAlias = Callable[[float], None]
 
 
-def make_watcher(check: CheckContext, measure: Callable[[Progress], float]) -> Watcher:
+def make_watcher(
+    check: CheckContext, measure: Callable[[Progress], float], pause: Pause | None = None
+) -> Watcher:
     """Return the watcher for one search. `measure` gives its work so far, apart from the solver's.
 
     It shows the progress, and raises once the check has stopped. The check of a smaller instance does so when
@@ -28,5 +34,9 @@ def make_watcher(check: CheckContext, measure: Callable[[Progress], float]) -> W
         if runner.watch is not None:
             runner.watch(replace(now, note="", find_run=None))
         runner.raise_if_stopped()
+
+        if pause is not None:
+            for milestone in list_milestones(now):  # these are the same on every machine
+                pause(measure(milestone))
 
     return watch
