@@ -9,6 +9,7 @@ _SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
 _ABSTRACTION = "checker.strategies.stuck.abstraction"
 _METHODS = "checker.strategies.stuck.methods"
 _GRAPH = "checker.strategies.stuck.state_graph"
+_MONITORED = "checker.strategies.stuck.monitored"
 _MERGING = "reduce.protocol.stuck"
 _MERGING_TESTS = "checker/test_stuck_merging.py::"
 _SAME_WAYS_OUT = f"{_MERGING_TESTS}test_the_graphs_have_the_same_ways_out"
@@ -54,15 +55,23 @@ FAULTS = {
     ),
     "stuck: a subsystem keeps its part true": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",
-        Edit("checker.strategies.stuck.subsystems", " and not answer.unsettled_loop", ""),
+        Edit(_MONITORED, " and not answer.unsettled_loop", ""),
     ),
     "stuck: a subsystem has a way out": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[one idle]",
-        Edit("checker.strategies.stuck.subsystems", "answer.can_always_escape and ", ""),
+        Edit(_MONITORED, "answer.can_always_escape and ", ""),
     ),
     "stuck: a subsystem needs its whole graph": Fault(
         f"{_SUBSYSTEMS}test_a_partial_graph_proves_nothing",
         Edit(_METHODS, "if method.needs(Condition.COMPLETE_GRAPH):", "if method.is_general:"),
+    ),
+    "stuck: a monitor in a graph makes no choices": Fault(
+        "checker/test_stuck_monitors.py::test_other_monitors_are_declined",
+        Edit(_MONITORED, "observer.history.object not in _DETERMINISTIC", "False"),
+    ),
+    "stuck: a monitor in a graph notices a missing delivery": Fault(
+        "checker/test_stuck_monitors.py::test_monitors_hide_no_stuck_state",
+        Skip("reduce.monitors.broadcast", "BroadcastMonitor.is_unfinished", "x.FALSE"),
     ),
     "stuck: loops keep their order": Fault(
         f"{_REDUCED}[fixed order]",
