@@ -73,6 +73,10 @@ FAULTS = {
         "checker/test_stuck_monitors.py::test_monitors_hide_no_stuck_state",
         Skip("reduce.monitors.broadcast", "BroadcastMonitor.is_unfinished", "x.FALSE"),
     ),
+    "stuck: a passenger's condition has to stay true": Fault(
+        "checker/test_stuck_passengers.py::test_a_passenger_gets_the_verdict_that_it_gets_alone",
+        Skip("checker.strategies.stuck.driver", "StuckAnswer.always_settles", "bool(self.proof)"),
+    ),
     "stuck: loops keep their order": Fault(
         f"{_REDUCED}[fixed order]",
         Edit(

@@ -74,21 +74,17 @@ def decide_stuck_states(
 
     The same search tries to prove that some `further` guarantees, which hold at rest, are never stuck.
     """
-    subjects = tuple(stated.subject for stated in readings)
-    variant = replace(variant, properties=subjects)
+    variant = replace(variant, properties=tuple(stated.subject for stated in readings))
     parts = {list_properties(variant.program, promise)[-1]: promise.property for promise in further}
-    names = (*subjects, *parts)
-    to_prove = (
-        replace(promise, progress=ProgressForm.NEVER_STUCK_IF_JUDGED) for promise in further
-    )
-    searched = JobVariant(variant.job, names, (*variant.guarantees, *to_prove), variant.rewrite)
-    # Lowering the variant is worth its cost only if that changes what the states record.
-    system = searched.system if report.system.observers else report.system
-    growing = report.shortcut.unbounded if report.shortcut else frozenset()
-    is_optional = not further and all(is_accepted(report.job, stated) for stated in readings)
-    work = schedule.ACCEPTED_STUCK_WORK if is_optional else math.inf
-    question = StuckQuestion(searched.program, system, names, report.statistics, growing, work)
-    answers = _search(check, report, question)
+    answers = {
+        proved.subject: _Answer(is_endless=proved.is_endless) for proved in report.proved_readings
+    }
+    unproved = [stated for stated in readings if stated.subject not in answers]
+    if unproved or further:
+        names = (*(stated.subject for stated in unproved), *parts)
+        is_optional = not further and all(is_accepted(report.job, stated) for stated in unproved)
+        work = schedule.ACCEPTED_STUCK_WORK if is_optional else math.inf
+        answers |= _search(check, report, _ask(variant, report, names, further, work))
 
     results = []
     retrying = []
@@ -109,6 +105,24 @@ def decide_stuck_states(
         report = replace(report, notes=(*report.notes, Caveat(CaveatKind.ASSUMPTION, text)))
     never_stuck = {whole for part, whole in parts.items() if answers[part].failure is None}
     return StuckReadings(report, results, never_stuck)
+
+
+def _ask(
+    variant: JobVariant,
+    report: Report,
+    names: tuple[str, ...],
+    further: Sequence[Promise],
+    work: float,
+) -> StuckQuestion:
+    """Return the question about some properties of a variant, or of `further` guarantees."""
+    to_prove = (
+        replace(promise, progress=ProgressForm.NEVER_STUCK_IF_JUDGED) for promise in further
+    )
+    searched = JobVariant(variant.job, names, (*variant.guarantees, *to_prove), variant.rewrite)
+    # Lowering the variant is worth its cost only if that changes what the states record.
+    system = searched.system if report.system.observers else report.system
+    growing = report.shortcut.unbounded if report.shortcut else frozenset()
+    return StuckQuestion(searched.program, system, names, report.statistics, growing, work)
 
 
 def _search(check: CheckContext, report: Report, question: StuckQuestion) -> dict[str, _Answer]:

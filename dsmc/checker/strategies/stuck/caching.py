@@ -27,23 +27,24 @@ def recall_or_search(
     if check.cache is None or options.store != "exact":
         return search()
     settings = (options.engine, options.reductions, options.fair, options.limits.states)
-    asked = (question.program, question.names, question.reports_loops)
+    asked = (question.program, question.names, question.passengers, question.reports_loops)
     key = key_of("stuck states", asked, settings)
     if entry := check.cache.answers.get(key):
         with miss_on_error():
+            names = (*question.names, *(name for name in question.passengers if name in entry))
             return {
                 name: StuckAnswer(
                     proof=Proof(*entry[name]["proof"]), is_endless=entry[name]["endless"]
                 )
-                for name in question.names
+                for name in names
             }
 
     answers = search()
-    is_proved = all(answer.proof and not answer.unsettled_loop for answer in answers.values())
-    if is_proved and is_final(check.runner):
+    proved = {name: answer for name, answer in answers.items() if answer.always_settles}
+    if proved.keys() >= set(question.names) and is_final(check.runner):
         entry = {
             name: {"proof": answer.proof, "endless": answer.is_endless}
-            for name, answer in answers.items()
+            for name, answer in proved.items()
         }
         if not LINE_NUMBER.search(str(entry)):  # that line may move
             check.cache.answers.put(key, entry)

@@ -84,6 +84,11 @@ class StuckAnswer(Frozen):
     #: The same for a loop after which the condition can never stay true.
     unsettled_loop: tuple[str, ...] = ()
 
+    @property
+    def always_settles(self) -> bool:
+        """Whether it has a proof, and no loop that the stricter reading of `quiescent` would report."""
+        return self.proof is not None and not self.unsettled_loop
+
 
 class Driver:
     """The answers to one question so far, with the setting and the budget for further methods."""
@@ -93,7 +98,8 @@ class Driver:
         self._question = question
         abstraction = Abstraction(question.program, question.system)
         self.setting = Setting(abstraction, _choose_reductions(check, question))
-        self.answers = dict.fromkeys(question.names, StuckAnswer(doubt=Doubt.NOT_EXAMINED))
+        names = (*question.names, *question.passengers)
+        self.answers = dict.fromkeys(names, StuckAnswer(doubt=Doubt.NOT_EXAMINED))
         self.has_seen_loop = False
         #: Whether the last graph of the whole program was fully examined, so that no search would show more.
         self.has_whole_graph = False
@@ -104,8 +110,11 @@ class Driver:
 
     @property
     def open(self) -> tuple[str, ...]:
-        """The names of the undecided properties."""
-        return tuple(name for name, answer in self.answers.items() if answer.doubt)
+        """The names of the undecided properties, without the passengers."""
+        return self._list_undecided(self._question.names)
+
+    def _list_undecided(self, names: Iterable[str]) -> tuple[str, ...]:
+        return tuple(name for name in names if self.answers[name].doubt)
 
     @property
     def seems_endless(self) -> bool:
@@ -145,6 +154,8 @@ class Driver:
                 work_left <= 0 or find_obstacle(method, setting.abstraction)
             ):
                 break
+            if method.takes_passengers:
+                names += self._list_undecided(self._question.passengers)
             task = Task(self._check, self._question, names, setting, min(work, work_left))
             findings, cost = self._run(method, task)
             spent += cost
@@ -221,9 +232,9 @@ class Driver:
         self._check.runner.countdown.add_work(cost.work)  # it knows of the graph's work already
         cost = Cost(cost.seconds, cost.work + findings.graph_work)
 
-        was_open = self.open
+        was_open = self._list_undecided(task.names)
         self._record(method, task.setting.abstraction, findings)
-        decided = tuple(name for name in was_open if name not in self.open)
+        decided = tuple(name for name in was_open if not self.answers[name].doubt)
         if findings.graph:
             self._log(method.name, cost, decided=decided, graph=findings.graph)
         elif method.is_logged:
@@ -283,7 +294,9 @@ class Driver:
                 self._guesses[name] = itertools.chain(outcome.guesses, earlier)
 
             answer = self.answers[name]
-            if outcome.suspect and (found := confirm_stuck(outcome.suspect, name)):
+            # The reading of a passenger looks for its own counterexample.
+            suspect = None if name in self._question.passengers else outcome.suspect
+            if suspect and (found := confirm_stuck(suspect, name)):
                 self._record_counterexample(name, found)
             elif outcome.is_proved and not unmet:
                 is_endless = answer.is_endless or self.has_seen_loop
@@ -363,6 +376,6 @@ def _choose_reductions(check: CheckContext, question: StuckQuestion) -> Reductio
     """
     allowed = check.options.reductions
     expects_lengths = any(list_expected_lengths(check.job, name) for name in question.names)
-    if question.reports_loops or expects_lengths:
+    if question.reports_loops or question.passengers or expects_lengths:
         return allowed.without(("local_steps",))
     return allowed

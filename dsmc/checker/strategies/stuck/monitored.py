@@ -46,6 +46,7 @@ class MonitoredGraph(Method):
 
     name = "state graph with monitors"
     is_aside = True
+    takes_passengers = True
 
     def examine(self, task: Task) -> Findings | None:
         """See `Method`."""

@@ -37,6 +37,7 @@ class Termination(Method):
         Condition.COMPLETE_GRAPH: "it reasons about the code, and builds no graph",
         Condition.HARMLESS_COPIES: "its ranking covers any number of copies, and counts a merged send too",
     }
+    takes_passengers = True
 
     def examine(self, task: Task) -> Findings | None:
         """See `Method`."""

@@ -22,6 +22,7 @@ class Subsystems(MonitoredGraph):
     """The graph in which only one subsystem moves in each run."""
 
     name = "state graph of one subsystem"
+    takes_passengers = False  # their conditions may tie the subsystems together
 
     def _shrink(self, system: y.System, allowed: Reductions) -> Reduced | None:
         has_only_sagas = all(observer.history.is_saga for observer in system.observers)
