@@ -29,6 +29,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.objects import kept_keys
+from dsmc.frontend.typecheck.sagas import require_begins
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Subject
 from dsmc.ir import types as t
@@ -124,6 +125,8 @@ def classify(job: Job, options: Options, watch: Watcher | None = None) -> Matrix
     program = program_of(job)
     if not program.histories:
         raise Mistakes((_NO_HISTORY,))
+    if errors := tuple(require_begins(program, [history.name for history in program.histories])):
+        raise Mistakes(errors)
     seconds_left = TimeLeft(options.limits.seconds)
     probe = FamilyChecker(derive(job, faults=[]).job, replace(options, cluster=""), watch)
     families = {

@@ -97,3 +97,37 @@ def test_the_condition_of_an_event_sees_a_misconfigured_constant(checked):
     assert words(checked(text))["all_or_compensated"] == "holds"
     faults = "faults { misconfigure LEAST in 1..2 at most 1 }"
     assert words(checked(text + faults))["all_or_compensated"] == "violated"
+
+
+def test_a_clause_can_stand_beside_the_whole_guarantee(spec):
+    text = SAGA.format(flaw="s[self].end", words="") + "guarantee all_or_compensated(s, effects)"
+    assert CliRunner().invoke(main, ["check", str(spec(text))]).exit_code == 0
+
+
+def test_a_clause_does_not_replace_the_reading_of_the_whole(spec):
+    text = SAGA.format(flaw=FLAWS["outcome"], words=", order") + "guarantee exactly_once(s)"
+    result = CliRunner().invoke(main, ["check", str(spec(text))])
+    assert result.exit_code == 1
+    assert "Incomplete saga" in result.output
+
+
+def test_a_model_is_told_to_state_a_clause_that_it_names(spec):
+    model = "model m { expect all_or_compensated_effects holds }"
+    result = CliRunner().invoke(
+        main, ["check", str(spec(SAGA.format(flaw="skip", words="") + model))]
+    )
+    assert "guarantee all_or_compensated(s, effects)" in result.output
+
+
+LATE_BEGIN = """history s: saga<1..1>
+role Order { stable is_saved: bool = false
+  action place when not is_saved { is_saved := true; s.begin; atomic { s.step(1); s.end } } }
+faults { restart Order at most 1 }
+"""
+
+
+@pytest.mark.parametrize(("text", "code"), [(SERVICE, "D641"), (LATE_BEGIN, "D819")])
+def test_classify_reads_every_saga(spec, text, code):
+    result = CliRunner().invoke(main, ["classify", str(spec(text))])
+    assert result.exit_code != 0
+    assert code in result.output

@@ -46,10 +46,14 @@ def list_suspects(written: Program) -> Iterator[Suspect]:
     yield from _check_enabled_code(written, replace(simplified, faults=possible_faults))
 
 
+def _list_unread_sagas(program: Program) -> set[str]:
+    judged = {promise.history for promise in program.promises}
+    return {saga.name for saga in program.histories if saga.is_saga and saga.name not in judged}
+
+
 def _drop_unread_sagas(program: Program) -> Program:
     """Return a program without the sagas that no guarantee reads, so that one part can be checked alone."""
-    judged = {promise.history for promise in program.promises}
-    unread = {saga.name for saga in program.histories if saga.is_saga and saga.name not in judged}
+    unread = _list_unread_sagas(program)
     if not unread:
         return program
 
@@ -131,4 +135,13 @@ def warn_of_guarantees(written: Program, promises: Sequence[Promise]) -> Iterato
 
     inlined = procs(written)
     suspects = sessions.check_clients(inlined, promises)
-    yield from apply_allowances(suspect.warning for suspect in suspects)
+    warnings = [suspect.warning for suspect in suspects]
+
+    # A plain check has said nothing about the sagas that only these guarantees read.
+    unread = _list_unread_sagas(written)
+    if of_sagas := [promise for promise in promises if promise.history in unread]:
+        known = {suspect.warning for suspect in list_suspects(written)}
+        judged = replace(written, promises=(*written.promises, *of_sagas))
+        certain = [one for one in list_suspects(judged) if one == Suspect(one.warning)]
+        warnings += [suspect.warning for suspect in certain if suspect.warning not in known]
+    yield from apply_allowances(dict.fromkeys(warnings))

@@ -216,7 +216,8 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         program = replace(program, declared_servers=servers)
     if not scope.problems:
         program = histories.note_servers(program)
-        sagas.require_begins(scope, program)
+        judged = {promise.history for promise in promises}
+        scope.problems.extend(sagas.require_begins(program, judged))
         commits.require_ids(scope, program)
     check_modifiers(scope, program)
     return program

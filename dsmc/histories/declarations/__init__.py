@@ -46,10 +46,14 @@ def list_declarations(subject: Subject, *families: Family) -> tuple[Declaration,
     return tuple(declared)
 
 
+def _list_with_clauses(subject: Subject) -> list[Declaration]:
+    everything = (*DECLARATIONS, *SAGA_CLAUSE_DECLARATIONS)
+    return [known for known in everything if known.subject is subject]
+
+
 def list_parts(subject: Subject, name: str, words: Collection[str] = ()) -> tuple[Declaration, ...]:
     """Return the declarations whose conjunction a spec states as `name(h, words…)`."""
-    everything = (*DECLARATIONS, *SAGA_CLAUSE_DECLARATIONS)
-    declared = [known for known in everything if known.subject is subject]
+    declared = _list_with_clauses(subject)
     named = [known for known in declared if name in (known.name, *known.synonyms)]
     if variants := tuple(known for known in named if known.variant in words):
         return variants
@@ -113,7 +117,7 @@ def judges_recoveries(name: str) -> bool:
 
 def list_implied(subject: Subject, title: str) -> tuple[str, ...]:
     """Return the titles of all guarantees that one implies, in the order of their declarations."""
-    declared = {declaration.title: declaration for declaration in list_declarations(subject)}
+    declared = {declaration.title: declaration for declaration in _list_with_clauses(subject)}
     implied = find_reachable(declared[title].implies, lambda weaker: declared[weaker].implies)
     return tuple(other for other in declared if other in implied)
 
