@@ -7,7 +7,7 @@ from dsmc.ir.ops import RangeError
 from tests.reference import datatypes, declarations, graph, roles, scopes
 from tests.reference.dispatch import PROPERTIES, TooLarge, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
-from tests.reference.values import Individual, Map, Some, as_node
+from tests.reference.values import Individual, Map, Some, Variant, as_node
 
 
 def load_abstract(code):
@@ -49,6 +49,11 @@ def convert(value, type, abstract):
             raise RangeError("the abstract spec has no such node")
         case datatypes.Enum() if value[0] in type.forms:
             return convert_fields(value.form.fields.names, value[1:], type.forms[value[0]])
+        case datatypes.Listed() if isinstance(value, Variant):
+            for form in abstract.messages:
+                if form.tag == value[0]:
+                    return convert_fields(value.form.fields.names, value[1:], form)
+            raise RangeError("the abstract spec has no such message")
         case datatypes.RecordType():
             return convert_fields(value.names, value, type)
         case datatypes.Product():
@@ -58,6 +63,9 @@ def convert(value, type, abstract):
         case datatypes.Collection():
             value = [convert(element, type.element, abstract) for element in value]
         case datatypes.MapType():
+            if isinstance(type.key, datatypes.Listed) and type.key.shape is Variant:
+                shared = {form.tag for form in abstract.messages}
+                value = [(key, entry) for key, entry in value if key[0] in shared]
             value = [
                 (convert(k, type.key, abstract), convert(v, type.value, abstract)) for k, v in value
             ]

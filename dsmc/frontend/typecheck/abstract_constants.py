@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from dsmc.base.diagnostics import Problems
+from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import abstract_values, constants, conversion, expressions, types
@@ -15,21 +18,18 @@ from dsmc.ir.names import own
 from dsmc.ir.ops import RangeError
 from dsmc.ir.retype import retype
 
-_NAMED = t.Role | t.NodeId | t.Symbols | t.Enum | t.Record
+_NAMED = t.Role | t.NodeId | t.Symbols | t.Enum | t.Record | t.Message
 
 
 def translate(abstract: Scope, name: str, value: x.Lit, declared: t.Type | None) -> x.Expr:
     """Return the value for the abstract constant `name`, which may have a `declared` type."""
-    named = [part for part in t.inside(value.type) if isinstance(part, _NAMED)]
-    if not named or declared == t.UNKNOWN:
+    has_named_type = any(isinstance(part, _NAMED) for part in t.inside(value.type))
+    if not has_named_type or declared == t.UNKNOWN:
         return value
 
     failure = f"cannot set the constant `{name}`"
     try:
-        to = declared
-        if to is None:
-            twins = {of: _find_twin(abstract, of, value.span) for of in named}
-            to = retype(value.type, twins)
+        to = _translate_type(abstract, value.type, value.span) if declared is None else declared
         return _convert(abstract, value, to)
     except abstract_values.MismatchError as error:
         abstract.problems.add(error.code, value.span, f"{failure}: {error}", help=error.help)
@@ -66,8 +66,48 @@ def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:
         return POISON
     concrete = {role: abstract.types.get(own(role.name), role) for role in _list_roles(to)}
     rebound = {role: twin for role, twin in concrete.items() if twin != role}
-    converted = abstract_values.Converter(abstract, rebound).convert(value, retype(to, rebound))
+    used_cases = set(_list_used_cases(value.type, value.value))
+    converter = abstract_values.Converter(abstract, rebound, used_cases)
+    converted = converter.convert(value, retype(to, rebound))
     return x.Lit(evaluate(converted.value, World({})), to).at(value.span)
+
+
+def _list_used_cases(of: t.Type, value: t.Value) -> Iterator[tuple[t.Type, int]]:
+    """Yield each message, enum member or other case in a value, as its type and its number."""
+    match of:
+        case t.Enum():
+            yield of, value
+        case t.Option() | t.Tuple() | t.Record() | t.Message():
+            case, *fields = value
+            yield of, case
+            for field_type, field in zip(t.field_types(of, case), fields, strict=True):
+                yield from _list_used_cases(field_type, field)
+        case (
+            t.Set(element_type) | t.Seq(element_type) | t.Bag(element_type) | t.Map(_, element_type)
+        ):
+            for element in value:
+                yield from _list_used_cases(element_type, element)
+
+
+def _translate_type(abstract: Scope, of: t.Type, span: Span) -> t.Type:
+    """Return a concrete type with the abstract twin of each named type in it."""
+
+    def translate_part(part: t.Type) -> t.Type:
+        return _translate_type(abstract, part, span)
+
+    if element := t.element_of(of):  # the representation of a set depends on its elements
+        return t.set_of(translate_part(element))
+    match of:
+        case t.Map(key, entry) if t.is_entry(entry):
+            (content,) = t.parts(entry)
+            return t.partial_map(translate_part(key), translate_part(content))
+        case t.Map(key, content):
+            return t.Map(translate_part(key), translate_part(content))
+        case t.Tuple(items):
+            return t.Tuple(tuple(map(translate_part, items)))
+        case t.Option(content) | t.Seq(content) | t.Bag(content):
+            return replace(of, of=translate_part(content))
+    return _find_twin(abstract, of, span) if isinstance(of, _NAMED) else of
 
 
 def _find_twin(abstract: Scope, of: t.Type, span: Span) -> t.Type:
@@ -85,12 +125,14 @@ def _list_twin_names(abstract: Scope, of: t.Type) -> list[str]:
     """Return the abstract names that are bound to a concrete type, or else one that is spelt like it."""
     if isinstance(of, t.NodeId):
         return ["Node"]
+    if abstract_values.is_message(of) and abstract.messages:
+        return ["message"]
     bound = [
         name
         for name in abstract.declared
         if of in (abstract.types.get(name), abstract.types.get(own(name)))
     ]
-    if not bound and isinstance(of, t.Enum | t.Record):
+    if not bound and isinstance(of, t.Enum | t.Record | t.Message):
         _, _, name = of.name.rpartition(".")
         namesake = abstract.declared.get(name)
         if namesake and isinstance(namesake.node, ast.Enum | ast.Record):
