@@ -5,11 +5,17 @@ closed under *internal* steps, which change only hidden variables.
 
 Example: an abstract spec secretly picks 1 or 2, and later shows it. Until then the set has both choices, so
 either value may be shown. Showing 3 leaves the set empty, which violates the refinement.
+
+Messages in flight are always hidden, so an abstract spec that resends has infinitely many such states.
+Merging the copies would give it more runs, and so could hide a violation. The observer gives up instead,
+and names the message.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable
+from collections import Counter
+from collections.abc import Callable, Collection, Iterable, Sequence
+from itertools import islice, pairwise
 from typing import Protocol, TypeAlias, cast
 
 from dsmc.base.limits import poll
@@ -17,7 +23,9 @@ from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.judge import is_within
 from dsmc.engine.machine import Machine, State
 from dsmc.histories.observing.observers import UNDECIDED, VIOLATED, HistoryEvent, ObserverState
-from dsmc.ir.system import Refinement, System
+from dsmc.ir import types as t
+from dsmc.ir.access import looked_at
+from dsmc.ir.system import Purpose, Refinement, System
 from dsmc.ir.types import Value
 
 #: The values of the abstract variables that are not hidden.
@@ -27,6 +35,12 @@ Reached: TypeAlias = dict[State, "State | None"]
 
 #: Internal steps may reach infinitely many states. Beyond this number the verdict is unknown.
 MOST_STATES = 50_000
+#: Whenever this many more states fit one run, the observer looks for messages that pile up.
+_STATES_PER_LOOK = 1_000
+#: The most steps of a loop that it looks for. A longer one runs into `MOST_STATES` instead.
+_LONGEST_LOOP = 30
+
+_BOUND_MESSAGES = "bound its messages with `explore while network.len <= N`"
 
 
 class DecodingMachine(Machine, Protocol):
@@ -34,6 +48,9 @@ class DecodingMachine(Machine, Protocol):
 
     def decode(self, state: State) -> dict[str, Value]:
         """Return the value of each variable."""
+
+    def repeat_step(self, source: State, target: State, state: State) -> list[State]:
+        """Return where the step from `source` to `target` leads if it is taken in `state`."""
 
 
 MachineBuilder: TypeAlias = Callable[[System], DecodingMachine]
@@ -47,6 +64,7 @@ class Tracker:
     def __init__(self, refines: Refinement, abstract: DecodingMachine) -> None:
         self.machine = abstract
         self.undecided_reason = ""
+        self._system = refines.abstract
         self._variables = refines.variables
         self._views: dict[State, View] = {}
         self._successors: dict[State | None, dict[View, Reached]] = {}
@@ -66,7 +84,10 @@ class Tracker:
         return is_within(self.machine, state)
 
     def advance(self, states: Iterable[State | None], view: View) -> Reached | None:
-        """Take one step to a view, and then internal steps. Return None if there are too many states."""
+        """Take one step to a view, and then internal steps.
+
+        If there are too many states, set `undecided_reason` and return None.
+        """
         reached: Reached = {}
 
         def add_successors(source: State | None) -> list[State]:
@@ -78,11 +99,96 @@ class Tracker:
 
         try:
             waiting = [state for source in states for state in add_successors(source)]
+            next_look = _STATES_PER_LOOK
             for source in filter(self.is_within, waiting):
                 waiting += add_successors(source)
+                if len(reached) >= next_look:
+                    next_look = len(reached) + _STATES_PER_LOOK
+                    if pile := self._find_pile(reached):  # the limit would be reached anyway
+                        self.undecided_reason = self._explain_pile(pile)
+                        return None
         except EnoughError:
+            pile = self._find_pile(reached)
+            self.undecided_reason = self._explain_pile(pile) if pile else self._explain_excess()
             return None
         return reached
+
+    def _explain_pile(self, kinds: Collection[str]) -> str:
+        """Name the messages that pile up, and what stops them. Mapping more variables would not."""
+        names = " and ".join(f"`{kind}`" for kind in sorted(kinds))
+        reason = f"the abstract spec can have any number of {names} in flight"
+        channels = map(self._system.variable, self._system.channels)
+        if all(isinstance(channel.type, t.Bag) for channel in channels):
+            return f"{reason}; give it the fault `duplicate` without a budget, or {_BOUND_MESSAGES}"
+        return f"{reason}; {_BOUND_MESSAGES}"  # a queue merges only adjacent copies
+
+    def _explain_excess(self) -> str:
+        """Say that the limit is reached, and what can help in this abstract spec."""
+        reason = f"more than {MOST_STATES:,} abstract states fit one run"
+        declared = Purpose.DECLARED.select(self._system.variables)
+        if declared.keys() - set(self._variables):
+            return f"{reason}; map more variables, or bound the abstract spec with `explore while`"
+        if self._system.channels:
+            return f"{reason}; if the abstract spec resends, {_BOUND_MESSAGES}"
+        return f"{reason}; make the abstract spec smaller"
+
+    def _find_pile(self, reached: Reached) -> Collection[str]:
+        """Return the kinds of message that some loop of internal steps adds without end, if one is found."""
+        system = self._system
+        bounded = looked_at((system.within,), system.functions_by_name)
+        if not system.channels or not set(bounded).isdisjoint(system.channels):
+            return ()
+
+        kinds: set[str] = set()
+        for last in islice(reversed(reached), _STATES_PER_LOOK):
+            loop = self._find_loop(reached, last)
+            if loop and not kinds.issuperset(self._list_added(loop[0], last)):
+                kinds.update(self._repeat_loop(loop))
+        return kinds
+
+    def _find_loop(self, reached: Reached, last: State) -> Sequence[State]:
+        """Return the shortest end of the path to a state that does nothing but add messages, if any."""
+        run = [last]
+        while len(run) <= _LONGEST_LOOP:
+            earlier = reached[run[0]]
+            if earlier is None or earlier not in reached:
+                break
+            run.insert(0, earlier)
+            if self.machine.pumps(run):
+                return run
+        return ()
+
+    def _repeat_loop(self, run: Sequence[State]) -> Collection[str]:
+        """Return the kinds of message that a loop adds in its second round.
+
+        Its first round proves nothing if it also empties a channel, as a restart may.
+        """
+        states = {run[-1]}
+        for source, target in pairwise(run):
+            states = {
+                after
+                for state in states
+                for after in self.machine.repeat_step(source, target, state)
+            }
+        return {kind for state in states for kind in self._list_added(run[-1], state)}
+
+    def _list_added(self, earlier: State, later: State) -> Collection[str]:
+        """Return the kinds of message of which the later state has more in flight."""
+        return self._count_messages(later) - self._count_messages(earlier)
+
+    def _count_messages(self, state: State) -> Counter[str]:
+        """Return the number of messages in flight of each kind."""
+        values = self.machine.decode(state)
+        counts = Counter[str]()
+        for channel in map(self._system.variable, self._system.channels):
+            content = values[channel.name]
+            match channel.type:
+                case t.Map(_, t.Map(_, t.Seq(t.Message(kinds)))):  # a queue for each link
+                    queues = (queue for from_one_node in content for queue in from_one_node)
+                    counts.update(kinds[message[0]].name for queue in queues for message in queue)
+                case _:
+                    counts[channel.subject] += len(content)
+        return counts
 
     def _list_successors(self, source: State | None, view: View) -> Collection[State]:
         """Return the successors that have a view. Those of None are the initial states.
@@ -123,9 +229,5 @@ class Tracker:
 
         reached = self.advance(states or [None], view)
         if reached is None:
-            self.undecided_reason = (
-                f"more than {MOST_STATES:,} abstract states fit one run; map more variables,"
-                " or bound the abstract spec with `explore while`"
-            )
             return UNDECIDED
         return frozenset(reached) or VIOLATED
