@@ -359,6 +359,13 @@ def test_a_counterexample_to_induction_begins_anywhere(write):
             "D615",
         ),
         (COUNTER, COUNTER, "x = x + 4", "D615"),
+        ("message A\nvar s: set<message>", "message B\nvar s: set<message>", "", "D615"),
+        (
+            "message A\nvar m: map<message, bool>",
+            "message A; message B\nvar m: map<message, bool>",
+            "",
+            "D615",
+        ),
         ("enum E { a, b }\nvar e: E", "enum E { a }\nvar e: E", "", "D615"),
         ("symbols S[2]\nvar s: set<S>", "symbols S[3]\nvar s: set<S>", "", "D616"),
         (COUNTER, COUNTER + "role R[2] {}", "type R = 0..1", "D616"),
@@ -382,3 +389,141 @@ def test_a_missing_file_is_reported_at_its_name(write):
         write(COUNTER + 'refines spec of "abstrct.dsm" {}')
     (problem,) = raised.value.diagnostics
     assert (problem.code, problem.span.text) == ("D701", '"abstrct.dsm"')
+
+
+# ---------------------------------------------------------------- messages
+
+ASKS = """message Ask; message Answer(ok: bool); message Busy
+role Client {{ var answer: option<bool> = none; var spare: 0..3 = 0; {client}
+  on Answer(ok) {{ answer := some(ok) }}
+  on Busy {{ spare := 1 }} }}
+role Server {{ on Ask {{ {server} }} }}
+"""
+ONCE = "on start { send Ask to Server }"
+RESENDS = "timeout resend when answer == none { send Ask to Server }"
+AGREES = ASKS.format(client=ONCE, server="reply Answer(true)")
+REFUSES = ASKS.format(client=ONCE, server="reply Answer(false)")
+
+
+@pytest.mark.parametrize("network", ["", "network fifo", "faults { duplicate; lose }"])
+@pytest.mark.parametrize(
+    ("reply", "shown"), [("Answer(false)", "Answer(ok: false)"), ("Busy", "Busy")]
+)
+def test_a_mismatch_names_the_message_that_is_missing(write, network, reply, shown):
+    concrete = ASKS.format(client=ONCE, server=f"reply {reply}")
+    reasons = refine(write, concrete, AGREES + network).trace.reasons
+    (missing,) = (line for line in reasons if "would make it" in line)
+    assert missing.endswith(f"but {shown} from Server to Client is not in flight")
+    heading = reasons.index("abstract can have only these messages in flight to Client:")
+    assert reasons[heading + 1] == "  Answer(ok: true) from Server to Client"
+
+
+def test_a_message_behind_another_is_not_called_missing(write):
+    both = ASKS.format(client=ONCE, server="reply Answer(true); reply Answer(false)")
+    text = refine(write, REFUSES, both + "network fifo").trace.render()
+    assert "Answer(ok: false) from Server to Client cannot arrive next" in text
+
+
+def test_a_missing_message_may_have_a_wide_field(write):
+    spec = """message Put(n: 0..1000000)
+    role A { on start { send Put(AMOUNT) to B } }
+    role B { var n: 0..1000000 = 0; on Put(m) { n := m } }"""
+    result = refine(write, spec.replace("AMOUNT", "777777"), spec.replace("AMOUNT", "5"))
+    assert "Put(n: 777777) from A to B is not in flight" in result.trace.render()
+
+
+@pytest.mark.parametrize("form", ["text", "svg"])
+def test_a_trace_shows_an_abstract_variable_only_where_it_changes(write, form):
+    text = refine(write, REFUSES, AGREES).trace.render(form)
+    assert text.count("Client.spare =") == 1
+    assert text.count("Client.answer =") == 2
+
+
+@pytest.mark.parametrize("network", ["", "network fifo\n"])
+def test_the_advice_for_an_abstract_spec_that_resends_works(write, network):
+    abstract = network + ASKS.format(client=RESENDS, server="reply Answer(true)")
+    result = refine(write, AGREES, abstract)
+    assert result.word == "unknown"
+    assert "`Ask` in flight" in result.note
+    assert "map more variables" not in result.note
+
+    assert "`explore while network.len <= N`" in result.note
+    remedies = ["explore while network.len <= 3"]
+    assert ("`duplicate`" in result.note) == (not network)
+    if not network:
+        remedies.append("faults { duplicate }")
+    for remedy in remedies:
+        expect(refine(write, AGREES, abstract + remedy), None)
+        expect(refine(write, REFUSES, abstract + remedy), 3)
+
+
+@pytest.mark.parametrize(
+    ("client", "more"),
+    [
+        (RESENDS, "explore while network.len <= 5"),
+        (RESENDS, "faults { duplicate; lose at most 2 }"),
+    ],
+)
+def test_bounded_messages_are_not_taken_for_a_pile(write, monkeypatch, client, more):
+    monkeypatch.setattr("dsmc.backends.tracking._STATES_PER_LOOK", 2)
+    abstract = ASKS.format(client=client, server="reply Answer(true)") + more
+    expect(refine(write, AGREES, abstract), None)
+
+
+SENDS = """type Any = message
+role Client {{ var sent: set<message> = {{}}
+  action ask(m in Any) when {test} and m not in sent {{ sent += m }} }}
+"""
+SHARED = "enum Op { get, put(v: 0..1) }\nmessage Ask(op: Op); message Stop\n"
+#: The same declarations in another order, with private ones among them.
+PRIVATE = "enum Op { put(v: 0..1), get }\nmessage Log(n: 0..2); message Stop; message Ask(op: Op)\n"
+
+
+@pytest.mark.parametrize(
+    ("constant", "test"),
+    [
+        ("C = Stop", "m == C"),
+        ("C = {Ask(put(1)), Stop}", "m in C"),
+        ("C: set<message> = {Ask(get)}", "m in C"),
+        ("C = [Stop, Ask(get)]", "m == C[1]"),
+        ("C = (some(Stop), 1)", "(some(m), 1) == C"),
+        ("C = put(1)", "m == Ask(C)"),
+        ("C = [m: m == Stop for m in Any]", "C[m]"),
+    ],
+)
+def test_a_constant_holds_the_same_messages_in_both_specs(write, constant, test):
+    spec = f"const {constant}\n{SENDS.format(test=test)}"
+    expect(refine(write, PRIVATE + spec, SHARED + spec), None)
+    other = SENDS.format(test="m == Ask(put(0))")
+    expect(refine(write, f"{PRIVATE}const {constant}\n{other}", SHARED + spec), 1)
+
+
+def test_a_constant_needs_only_the_members_that_it_holds(write):
+    spec = "const C = {fast}\nvar x: bool\naction go when fast in C { x := true }\n"
+    expect(refine(write, spec + "enum Mode { own, fast }", spec + "enum Mode { fast }"), None)
+
+
+def test_a_constant_cannot_hold_a_private_message(write):
+    with pytest.raises(Mistakes, match="D615") as raised:
+        refine(
+            write, f"{PRIVATE}{COUNTER}const C = {{Log(1)}}", f"{SHARED}{COUNTER}const C = {{Stop}}"
+        )
+    assert "has no `Log`" in raised.value.diagnostics[0].message
+
+
+@either_way
+@pytest.mark.parametrize("engine", ["python", "c"])
+def test_a_set_of_messages_is_mapped_by_name(write, extra, hide, engine):
+    # The first abstract message must not stand in for a private one.
+    abstract = SHARED + SENDS.format(test="m in {Ask(get), Stop}") + extra
+    for sent, steps in (("Ask(get)", None), ("Ask(put(0))", 1), ("Log(0)", 1)):
+        concrete = PRIVATE + SENDS.format(test=f"m in {{Stop, {sent}}}")
+        result = refine(write, concrete, abstract, hide, engine=engine, reductions=REDUCED)
+        expect(result, steps)
+    assert "the mapping gives a message that abstract does not declare" in result.trace.reasons
+
+
+@pytest.mark.parametrize(("sent", "steps"), [("Stop", None), ("Ask(get)", 1)])
+def test_a_map_with_messages_as_keys_is_mapped_by_name(write, sent, steps):
+    spec = "var n: map<message, 0..1>\naction tell {{ n[{}] := 1 }}"
+    expect(refine(write, PRIVATE + spec.format(sent), SHARED + spec.format("Stop")), steps)

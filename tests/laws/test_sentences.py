@@ -29,6 +29,8 @@ action flip when x == 3 { y := true }
 SENDS = "message M %s\nmessage N %s\nrole A { on start { send N to B; send M to B } }\n"
 PLAIN, QUEUED = SENDS % ("", ""), SENDS % ("fifo", "fifo")
 GETS = "role B { stable got: bool; on N { }; on M { got := true } }\n"
+ANSWERS = """message M(ok: bool)\nrole A { start { send M(%s) to B } }
+    role B { var got: option<bool> = none; on M(ok) { got := some(ok) } }\n"""
 EVENTS = (
     "history h: %s\nrole A[2] { process { if self == A.1 { %s } else { %s } } }\nguarantee %s(h)"
 )
@@ -68,6 +70,7 @@ SPECS = {
     "queue": QUEUED + "role B { var got: bool; on M { got := true } }\neventually p { B.got }",
     "behind": QUEUED + "role B { process { receive { M { skip } } } }",
     "refines": 'var x: 0..3 = 0\nvar y: bool\naction go { x := 2 }\nrefines p of "counter.dsm" {}',
+    "unsent": ANSWERS % "false" + 'refines p of "answers.dsm" {}',
     "twice": EVENTS % ("broadcast<0..1>", "h.send(1); h.deliver(1); h.deliver(1)", "skip", "reliable"),
     "commit": EVENTS % ("commit<A>", "h.vote(true); h.decide(true)", "h.vote(false)", "atomic_commit"),
     "saga": EVENTS % (
@@ -187,6 +190,9 @@ EDITS = [
     ("refines", "x: 0 → 2", "x: 0 → 1"),
     ("refines", "`flip` cannot change", "`add` cannot change"),
     ("refines", "`add`, then `add`", "`add`, then `jump`"),
+    ("unsent", "is not in flight", "cannot arrive next"),
+    ("unsent", "M(ok: true) from A", "M(ok: true) from B"),
+    ("unsent", "can have only these messages", "has no message"),
     ("twice", "A.1 delivered", "A.2 delivered"),
     ("commit", "had not voted", "had voted no"),
     ("saga", "step 1 before the later step 2", "step 2 before the later step 1"),
@@ -204,7 +210,8 @@ EDITS = [
 
 
 def check_spec(text, folder):
-    job = Subject(Spec("s", f"spec s\n{text}", {"counter.dsm": COUNTER}), folder).job
+    files = {"counter.dsm": COUNTER, "answers.dsm": ANSWERS % "true"}
+    job = Subject(Spec("s", f"spec s\n{text}", files), folder).job
     return job, check(job, Options(engine="python", threads=1))
 
 

@@ -187,13 +187,16 @@ def _list_entries(
 ) -> list[Entry]:
     entries = []
     decisions = list_kept(select_lines(trace))
+    earlier = None  # the last step that has shown the state of an abstract spec
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []
         if detail is Detail.FULL:
             stated = [*step.branches, *step.sources]
         has_own_lane = lanes.name_actor(step) != words.who(trace, step.lane)
         title = step.plain_title if has_own_lane else step.title
-        entries.append(Entry(step, title, _list_lines(trace, step, stated), step.number))
+        entries.append(Entry(step, title, _list_lines(trace, step, stated, earlier), step.number))
+        if step.abstract:
+            earlier = step
     return entries
 
 
@@ -213,7 +216,9 @@ def _write_entries(trace: TraceData, entries: Iterable[Entry], lanes: ThreadLane
     return lines
 
 
-def _list_lines(trace: TraceData, step: Step, decisions: list[str]) -> list[str]:
+def _list_lines(
+    trace: TraceData, step: Step, decisions: list[str], earlier: Step | None
+) -> list[str]:
     """Return the lines below the title of a step."""
     if step.is_merged and not (step.changes or step.abstract):  # most of a long wait
         return []
@@ -223,7 +228,7 @@ def _list_lines(trace: TraceData, step: Step, decisions: list[str]) -> list[str]
     inside += step.absences
     if step.error:
         inside.append(f"error: {step.error}")
-    abstract = words.describe_abstract(step)
+    abstract = words.describe_abstract(step, earlier)
     inside += [Phrase("|   " if n else "| ", line) for n, line in enumerate(abstract)]
     return inside
 

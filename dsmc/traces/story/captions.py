@@ -114,7 +114,7 @@ def describe_step(
         yield Caption(text, VIOLATION, topic=Topic.VIOLATION)
     if step.error:
         yield Caption(Phrase("error: ", Prose(step.error)), VIOLATION, topic=Topic.VIOLATION)
-    yield from _describe_abstract(step)
+    yield from _describe_abstract(trace, step)
 
 
 def is_statement(step: Step) -> bool:
@@ -320,16 +320,17 @@ def _shorten_crash(step: Step, absence: str) -> str:
     return Phrase(*parts[parts.index(CRASHES) :])
 
 
-def _describe_abstract(step: Step) -> Iterator[Caption]:
-    """Yield what the abstract spec of a refinement does, and its state if that has changed."""
+def _describe_abstract(trace: TraceData, step: Step) -> Iterator[Caption]:
+    """Yield what the abstract spec of a refinement does, and those of its variables that change."""
     abstract = step.abstract
     if abstract is None:
         return
-    action, *state = words.describe_abstract(step)
+    earlier = trace.steps[step.number - 1] if step.number else None
+    action, *state = words.describe_abstract(step, earlier)
     if step.number and abstract.allowed and not abstract.actions:
         yield Caption(action, DETAIL, topic=Topic.REPEAT)
         return
-    text = join(": ", [action, join(", ", state)])
+    text = join(": ", [action, join(", ", state)]) if state else action
     if abstract.allowed:
         yield Caption(text, DETAIL, topic=Topic.ABSTRACT, short_text=action)
     else:

@@ -6,6 +6,7 @@ import math
 from collections.abc import Iterator, Sequence
 from itertools import islice, pairwise
 
+from dsmc.backends.python.events import Event
 from dsmc.backends.python.machine import PythonMachine, TracedStep
 from dsmc.backends.python.worlds import make_world
 from dsmc.backends.tracking import Reached, Tracker, View
@@ -27,6 +28,7 @@ from dsmc.traces.record.code import write_title
 from dsmc.traces.record.data import AbstractStep, AnyTrace, Witness
 from dsmc.traces.record.phrases import Contrast, Phrase, StepRef, equate, fill, join, quote
 from dsmc.traces.record.terms import Shown
+from dsmc.traces.wording.abstract_messages import AbstractMessages
 from dsmc.traces.wording.conditions import (
     describe_binding,
     describe_fact,
@@ -56,8 +58,13 @@ class _Attempt(Frozen):
     view: View | None
 
 
-def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refinement) -> AnyTrace:
-    """Return the trace with an abstract step beside each step, and the reasons for the first mismatch."""
+def explain_refinement(
+    trace: AnyTrace, machine: PythonMachine, refines: y.Refinement, story: Sequence[Sequence[Event]]
+) -> AnyTrace:
+    """Return the trace with an abstract step beside each step, and the reasons for the first mismatch.
+
+    `story` has the events of each step, beginning with those of the initialisation.
+    """
     views: list[View] = []
     invalid: list[str] = []
     for state in trace.states:
@@ -68,7 +75,7 @@ def explain_refinement(trace: AnyTrace, machine: PythonMachine, refines: y.Refin
             break
     is_initial = machine.encode(trace.states[0]) in machine.starts
     explainer = _Explainer(refines)
-    steps, reasons = explainer.follow(views, is_initial=is_initial)
+    steps, reasons = explainer.follow(views, story, is_initial=is_initial)
     pairs = zip(trace.steps, steps, strict=False)
     paired = [replace(step, abstract=abstract) for step, abstract in pairs]
 
@@ -95,6 +102,11 @@ def _map_state(refines: y.Refinement, world: World) -> Iterator[object]:
             yield evaluate(value, world)
         except RangeError as error:
             raise RangeError(f"the mapping gives `{name}` no valid value: {error.reason}") from None
+    # A private message is the only value that is out of range without a range error.
+    if not evaluate(refines.fits, world):
+        raise RangeError(
+            f"the mapping gives a message that {refines.abstract.title} does not declare"
+        )
 
 
 class _Explainer:
@@ -111,7 +123,7 @@ class _Explainer:
         )
 
     def follow(
-        self, views: Sequence[View], *, is_initial: bool
+        self, views: Sequence[View], story: Sequence[Sequence[Event]], *, is_initial: bool
     ) -> tuple[list[AbstractStep], list[str]]:
         """Return an abstract step for each view up to the first that has none, and why that has none.
 
@@ -139,7 +151,9 @@ class _Explainer:
             return self._trace_back(levels, candidates[0], end), list(dict.fromkeys(errors))
         last = min(candidates, key=lambda state: self._count_obstacles(state, views[end]))
         steps = [*self._trace_back(levels, last, end), self._reject(views[end])]
-        return steps, [*self._explain_step(last, views[end]), *self._describe_hidden(reached)]
+        messages = AbstractMessages(self._machine, self._tracker, reached, story[end])
+        reasons = self._explain_step(last, views[end], messages)
+        return steps, [*reasons, *self._describe_hidden(reached)]
 
     def _trace_back(self, levels: dict[int, Reached], last: State, end: int) -> list[AbstractStep]:
         """One abstract run that ends in `last`. Internal steps are shown as early as possible."""
@@ -229,7 +243,7 @@ class _Explainer:
         attempts = self._list_attempts(state, view)
         return min((len(one.untested) for one in attempts if one.matches), default=math.inf)
 
-    def _explain_step(self, state: State, view: View) -> Iterator[str]:
+    def _explain_step(self, state: State, view: View, messages: AbstractMessages) -> Iterator[str]:
         """Yield the change that the abstract spec cannot make, and what keeps each action from it."""
         values = self._machine.decode(state)
         yield f"no action of {self._system.title} makes this change:"
@@ -239,11 +253,23 @@ class _Explainer:
         changed = {name for name, value in self._name_values(view).items() if values[name] != value}
         has_match = any(attempt.matches for attempt in attempts)
         others: dict[str, dict[str, None]] = {}  # the titles of unfit actions, by the reason
+        receivers = [
+            action
+            for action in self._system.actions
+            if action.origin.receives and changed <= s.assigned(action.body)
+        ]
+        awaited = messages.find_awaited(receivers, view)
+        yield from map(messages.describe_awaited, awaited.values())
         for action in self._system.actions:
             own = [attempt for attempt in attempts if attempt.step.action is action]
             missing = join(", ", map(quote, sorted(changed - s.assigned(action.body))))
             is_candidate = not missing and not has_match
-            if matching := [attempt for attempt in own if attempt.matches]:
+            matching = [attempt for attempt in own if attempt.matches]
+            lacking = awaited.get(action.origin.span) if action in receivers else None
+            # Without its guard, a handler takes any head of a queue, so such a match says nothing.
+            if lacking and (lacking.is_queued or not matching):
+                continue
+            if matching:
                 for attempt in matching[:_INSTANCES]:
                     yield from self._explain_attempt(attempt, values)
                 if rest := matching[_INSTANCES:]:
@@ -257,6 +283,8 @@ class _Explainer:
                 why_not = f"cannot change {missing}" if missing else "can make only other changes"
                 others.setdefault(why_not, {})[f"`{action.origin.title}`"] = None
         yield from (f"{join(', ', titles)} {why_not}" for why_not, titles in others.items())
+        if awaited or not has_match:
+            yield from messages.describe_in_flight(receivers, awaited.values())
         yield from islice(self._list_detours(state, view), 1)
         yield from self._list_errors(state)
 

@@ -189,8 +189,11 @@ def _describe_unsynced(trace: TraceData, write: Change, lane: int | None) -> str
     return fill("unsynced {} is lost; the disk has {}", written, write.now)
 
 
-def describe_abstract(step: Step) -> list[str]:
-    """For a refinement: what the abstract spec does in a step, then its state."""
+def describe_abstract(step: Step, earlier: Step | None = None) -> list[str]:
+    """For a refinement: what the abstract spec does in a step, then its state.
+
+    Variables that have the same value as after an `earlier` step are left out.
+    """
     if (one := step.abstract) is None:
         return []
     actions = join(", then ", one.actions)
@@ -201,8 +204,10 @@ def describe_abstract(step: Step) -> list[str]:
     else:
         does = Phrase("starts and takes ", actions) if actions else "starts"
     lines: list[str] = [fill("{} {}", one.spec, does)]
+    known = dict(earlier.abstract.state) if earlier and earlier.abstract else {}
     for name, value in one.state:
-        lines.append(Phrase(equate(name, value), " (hidden)" if name in one.hidden else ""))
+        if known.get(name) != value:
+            lines.append(Phrase(equate(name, value), " (hidden)" if name in one.hidden else ""))
     return lines
 
 

@@ -209,6 +209,43 @@ def make_other_changes(scene, titles, names=()):
     )
 
 
+@REASON("the mapping gives a message that {name} does not declare")
+def has_private_message(scene, _):
+    return _follow(scene.run).image is None
+
+
+def _list_letters(scene, receiver):
+    """Return the messages that are in flight to a node in some abstract state."""
+    letters = {letter[:3] for state in _follow(scene.run).states for letter in state.network}
+    return [letter for letter in letters if is_written_as(letter[1], receiver)]
+
+
+@REASON("{value} from {node} to {node}")
+def can_be_in_flight(scene, text, sender, receiver):
+    letters = _list_letters(scene, receiver)
+    return any(all(map(is_written_as, one, (sender, receiver, text))) for one in letters)
+
+
+@REASON(
+    "{code} ({place}) would make it, but {value} from {node} to {node}"
+    " <is not in flight|cannot arrive next>"
+)
+def lacks_message(scene, _title, _place, text, sender, receiver, obstacle):
+    is_sent = can_be_in_flight(scene, text, sender, receiver)
+    return _follow(scene.run).is_rejected and is_sent == (obstacle == "cannot arrive next")
+
+
+@REASON("{name} <has no message|can have only these messages> in flight to {node}[:]")
+def has_messages(scene, _, verb, receiver):
+    is_true = bool(_list_letters(scene, receiver)) != (verb == "has no message")
+    return is_true and [scene._replace(node=receiver)]
+
+
+@REASON("and {n} more messages")
+def has_more_messages(scene, count):
+    return len(_list_letters(scene, scene.node)) > count
+
+
 @REASON("it takes two abstract steps: {code}, then {code}")
 def takes_two_steps(scene, *titles):
     abstraction = _follow(scene.run)
