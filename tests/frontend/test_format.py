@@ -11,12 +11,12 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.source import Source
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse, tokenize
-from tests.support.common import MODELS, ROOT, SPECS, VARIED_SPECS
+from tests.support.common import MODELS, PARTS, ROOT, SPECS, VARIED_SPECS
 from tests.support.manual import EXAMPLES
 
 PRELUDE = sorted((ROOT / "dsmc" / "frontend" / "prelude").glob("*.dsm"))
 PEERS = sorted((ROOT / "bench").glob("*/*.dsm"))
-SHIPPED = [*SPECS, *MODELS, *PEERS, *PRELUDE]
+SHIPPED = [*SPECS, *PARTS, *MODELS, *PEERS, *PRELUDE]
 TEXTS = [p.read_text(encoding="utf-8") for p in SHIPPED] + EXAMPLES
 NAMES = [f"{p.parent.name}/{p.stem}" for p in SHIPPED] + [f"docs {i}" for i in range(len(EXAMPLES))]
 

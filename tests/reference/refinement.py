@@ -9,6 +9,9 @@ from tests.reference.dispatch import PROPERTIES, TooLarge, Unsupported, walk
 from tests.reference.expressions import Context, evaluate
 from tests.reference.values import Individual, Map, Some, Variant, as_node
 
+#: The interpreter merges no copies, so the messages of an abstract spec may pile up without end.
+MOST_MESSAGES = 12
+
 
 def load_abstract(code):
     """Return the abstract spec, with the constants and types that the concrete one gives it."""
@@ -126,6 +129,8 @@ def check_refinement(concrete, code):
     def list_successors(state):
         if list_successors.cache_info().currsize > concrete.max_states:
             raise TooLarge("the abstract spec has too many states")
+        if len(state.network) > MOST_MESSAGES:
+            raise TooLarge("the abstract spec has too many messages in flight")
         return {step.state for step in roles.list_steps(abstract, state) if step.state}
 
     def select(states, image):

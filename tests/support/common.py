@@ -25,7 +25,9 @@ from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.system import System
 
 ROOT = Path(__file__).parents[2]
-SPECS = sorted((ROOT / "specs").rglob("*.dsm"))
+#: The further files of an example that has several. Most of them are not specs by themselves.
+PARTS = sorted((ROOT / "specs/inventory").glob("*.dsm"))
+SPECS = sorted({*(ROOT / "specs").rglob("*.dsm")} - {*PARTS})
 MODELS = sorted((ROOT / "models").rglob("*.dsm"))
 #: The models whose choices cannot be enumerated, as `SPEC-MODEL`. Their files have small models too.
 WIDE_MODELS = {

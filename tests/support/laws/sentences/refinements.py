@@ -65,6 +65,8 @@ class Abstraction:
     def _close(self, states):
         found = list(dict.fromkeys(filter(self.fits, states)))
         for state in (one for one in found if graph.is_inside(self.spec, one)):
+            if len(state.network) > refinement.MOST_MESSAGES:
+                raise Unfollowed("the abstract spec has too many messages in flight")
             found += set(filter(self.fits, self._list_targets(state))) - set(found)
         return found
 
