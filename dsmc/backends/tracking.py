@@ -40,8 +40,6 @@ _STATES_PER_LOOK = 1_000
 #: The most steps of a loop that it looks for. A longer one runs into `MOST_STATES` instead.
 _LONGEST_LOOP = 30
 
-_BOUND_MESSAGES = "bound its messages with `explore while network.len <= N`"
-
 
 class DecodingMachine(Machine, Protocol):
     """A machine whose states can be read."""
@@ -118,9 +116,18 @@ class Tracker:
         names = " and ".join(f"`{kind}`" for kind in sorted(kinds))
         reason = f"the abstract spec can have any number of {names} in flight"
         channels = map(self._system.variable, self._system.channels)
-        if all(isinstance(channel.type, t.Bag) for channel in channels):
-            return f"{reason}; give it the fault `duplicate` without a budget, or {_BOUND_MESSAGES}"
-        return f"{reason}; {_BOUND_MESSAGES}"  # a queue merges only adjacent copies
+        can_merge = all(isinstance(channel.type, t.Bag) for channel in channels)
+        if not can_merge:  # a queue merges only adjacent copies
+            return f"{reason}; {self._advise_bound()}"
+        merge = "give it the fault `duplicate` for all messages, without a budget"
+        if self._system.enough:
+            return f"{reason}; {merge}"
+        return f"{reason}; {merge}, or {self._advise_bound()}"
+
+    def _advise_bound(self) -> str:
+        """Say how to bound the messages. Those that unlimited duplication merges cannot be counted."""
+        bound = "bound its messages with `explore while network.len <= N`"
+        return f"give its `duplicate` a budget, and {bound}" if self._system.enough else bound
 
     def _explain_excess(self) -> str:
         """Say that the limit is reached, and what can help in this abstract spec."""
@@ -128,8 +135,8 @@ class Tracker:
         declared = Purpose.DECLARED.select(self._system.variables)
         if declared.keys() - set(self._variables):
             return f"{reason}; map more variables, or bound the abstract spec with `explore while`"
-        if self._system.channels:
-            return f"{reason}; if the abstract spec resends, {_BOUND_MESSAGES}"
+        if self._system.channels and not self._system.enough:
+            return f"{reason}; if the abstract spec resends, {self._advise_bound()}"
         return f"{reason}; make the abstract spec smaller"
 
     def _find_pile(self, reached: Reached) -> Collection[str]:

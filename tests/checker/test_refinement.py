@@ -457,6 +457,13 @@ def test_the_advice_for_an_abstract_spec_that_resends_works(write, network):
         expect(refine(write, REFUSES, abstract + remedy), 3)
 
 
+def test_no_bound_is_advised_that_unlimited_duplication_rules_out(write):
+    abstract = ASKS.format(client=RESENDS, server="reply Answer(true)") + "faults { duplicate Ask }"
+    note = refine(write, AGREES, abstract).note
+    assert "any number of `Answer` in flight" in note
+    assert "explore while" not in note
+
+
 @pytest.mark.parametrize(
     ("client", "more"),
     [
