@@ -34,7 +34,7 @@ SIZES = {
     "guide/quorum_reads": "const N = 2",
     "guide/sharded_transfer": "const LOG_FIRST = false; faults { restart Coordinator at most 1 }",
     "guide/trip_saga": "",
-    "inventory": "const ORDERS = 1; explore while network.len <= 3",
+    "inventory": "const ORDERS = 1; faults { lose }; explore while network.len <= 3",
     "isolation": "const KEYS = 1; explore while Tx.2.left > 0",
     "kafka_truncation": "const RECORDS = 1",
     "lease_renew_forever": "const LEASE_DURATION = 2; const RENEW_DEADLINE = 1; "
