@@ -319,6 +319,24 @@ def inside(type: Type) -> Iterator[Type]:
         yield from inside(part)
 
 
+def list_used_cases(of: Type, value: Value) -> Iterator[tuple[Type, int]]:
+    """Yield each message, enum member or other case in a value, as its type and its number.
+
+    The keys of a map are left out, since it has them all.
+    """
+    match of:
+        case Enum():
+            yield of, value
+        case Option() | Tuple() | Record() | Message():
+            case, *fields = value
+            yield of, case
+            for field_type, field in zip(field_types(of, case), fields, strict=True):
+                yield from list_used_cases(field_type, field)
+        case Set(element_type) | Seq(element_type) | Bag(element_type) | Map(_, element_type):
+            for element in value:
+                yield from list_used_cases(element_type, element)
+
+
 @functools.cache
 def fixed(type: Type) -> bool:
     """Has every value of the type a code of the same, known width?"""

@@ -505,6 +505,27 @@ def test_a_constant_holds_the_same_messages_in_both_specs(write, constant, test)
     expect(refine(write, f"{PRIVATE}const {constant}\n{other}", SHARED + spec), 1)
 
 
+TELLS = """role Sender {{ start {{ send {} to Receiver }} }}
+role Other {{ var is_on: bool = false; action tell when is_on {{ send B to Receiver }} }}
+role Receiver {{ var x: 0..2 = 0; on A {{ x := 1 }}; on B {{ x := 2 }} }}
+"""
+
+
+@pytest.mark.parametrize(("value", "steps"), [("A", 1), ("B", None)])
+def test_an_abstract_spec_sends_the_message_that_its_constant_names(write, value, steps):
+    """Each spec numbers its messages, so the concrete `A` has the number of the abstract `B`."""
+    abstract = "message A; message B; const M = A\n" + TELLS.format("M")
+    concrete = "message B; message A\n" + TELLS.format("B")
+    expect(refine(write, concrete, abstract, f"const M = {value}"), steps)
+
+
+def test_an_abstract_spec_cannot_send_a_message_from_a_concrete_record(write):
+    abstract = "message A; message B; const M = A\n" + TELLS.format("M.content")
+    concrete = "message B; message A; record Box { content: message }\n" + TELLS.format("B")
+    with pytest.raises(Mistakes, match="found one of the spec that refines it"):
+        refine(write, concrete, abstract, "const M = Box(A)")
+
+
 def test_a_constant_needs_only_the_members_that_it_holds(write):
     spec = "const C = {fast}\nvar x: bool\naction go when fast in C { x := true }\n"
     expect(refine(write, spec + "enum Mode { own, fast }", spec + "enum Mode { fast }"), None)

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from dsmc.base.diagnostics import Problems
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
@@ -66,27 +64,10 @@ def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:
         return POISON
     concrete = {role: abstract.types.get(own(role.name), role) for role in _list_roles(to)}
     rebound = {role: twin for role, twin in concrete.items() if twin != role}
-    used_cases = set(_list_used_cases(value.type, value.value))
+    used_cases = set(t.list_used_cases(value.type, value.value))
     converter = abstract_values.Converter(abstract, rebound, used_cases)
     converted = converter.convert(value, retype(to, rebound))
     return x.Lit(evaluate(converted.value, World({})), to).at(value.span)
-
-
-def _list_used_cases(of: t.Type, value: t.Value) -> Iterator[tuple[t.Type, int]]:
-    """Yield each message, enum member or other case in a value, as its type and its number."""
-    match of:
-        case t.Enum():
-            yield of, value
-        case t.Option() | t.Tuple() | t.Record() | t.Message():
-            case, *fields = value
-            yield of, case
-            for field_type, field in zip(t.field_types(of, case), fields, strict=True):
-                yield from _list_used_cases(field_type, field)
-        case (
-            t.Set(element_type) | t.Seq(element_type) | t.Bag(element_type) | t.Map(_, element_type)
-        ):
-            for element in value:
-                yield from _list_used_cases(element_type, element)
 
 
 def _translate_type(abstract: Scope, of: t.Type, span: Span) -> t.Type:

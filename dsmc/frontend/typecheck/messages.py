@@ -106,6 +106,11 @@ def _message(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
     message = expressions.infer(scope, written, env, scope.message_type())
     is_enum = isinstance(message.type, t.Message) and message.type.name
     _expect(scope, message, () if is_enum else (t.Message,), written.span, "a message", "")
+    if isinstance(message.type, t.Message) and not is_enum and message.type != scope.message_type():
+        # It has come through `refines` in a concrete type, and its number means another message here.
+        text = "expected a message of this spec, found one of the spec that refines it"
+        help = "declare the type that holds the message in both specs"
+        scope.problems.add("D301", written.span, text, help=help)
     return message
 
 

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dsmc.base.budget import spend
 from dsmc.base.frozen import Node, cache_on_node
 from dsmc.frontend.syntax import ast
+from dsmc.ir import expr as x
+from dsmc.ir import types as t
 from dsmc.ir.names import written
 
 #: Stands for every message: a message that is held in a variable was sent.
@@ -74,6 +76,8 @@ class Senders:
         sent = {id(m.function if isinstance(m, ast.Call) else m) for m in _list_sent(nodes)}
         found = {n.ident.text for n in nodes if isinstance(n, ast.Name) and id(n) not in sent}
         for node in nodes:
+            if isinstance(node, x.Lit):  # the value that `refines` gives a constant
+                found.update(_list_kinds_in(node))
             domain = getattr(node, "domain", None)
             if isinstance(domain, ast.Name | ast.GenericType) and self._holds_messages(domain):
                 return set(self._kinds)
@@ -86,6 +90,17 @@ class Senders:
 
     def _holds_messages(self, of: Node) -> bool:
         return "message" in map(_get_name, _follow([of], self._named, _get_name, _TYPES))
+
+
+def _list_kinds_in(constant: x.Lit) -> Iterator[str]:
+    """Yield the kinds of the messages in a constant, including the keys of its maps."""
+    for of, case in t.list_used_cases(constant.type, constant.value):
+        if isinstance(of, t.Message) and not of.name:
+            yield of.kinds[case].name
+    keys = (part.key for part in t.inside(constant.type) if isinstance(part, t.Map))
+    for of in (part for key in keys for part in t.inside(key)):
+        if isinstance(of, t.Message) and not of.name:
+            yield from (kind.name for kind in of.kinds)
 
 
 def _follow(
