@@ -701,7 +701,7 @@ CORRECTED = {
     ),
     "0.13.0: the time of an event may lack its year": Fault(
         f"{_RECORDED}a_bad_line_is_named",
-        Skip("histories.formats.events", "_lacks_year", "False"),
+        Skip("histories.formats.fields", "_lacks_year", "False"),
     ),
     "0.6.0: failed calls stay counted": Fault(
         "backends/test_failed_calls.py::test_a_later_call_succeeds[many_successors]",

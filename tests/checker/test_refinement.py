@@ -16,6 +16,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.page.trace_view import view_trace
 from tests.support.common import ROOT, is_many_profile
+from tests.support.name_errors import is_corrected
 from tests.support.refinements import draw_pair, find_shortest_violation
 
 DATA = ROOT / "tests/data/refinement"
@@ -555,3 +556,11 @@ def test_a_set_of_messages_is_mapped_by_name(write, extra, hide, engine):
 def test_a_map_with_messages_as_keys_is_mapped_by_name(write, sent, steps):
     spec = "var n: map<message, 0..1>\naction tell {{ n[{}] := 1 }}"
     expect(refine(write, PRIVATE + spec.format(sent), SHARED + spec.format("Stop")), steps)
+
+
+@pytest.mark.parametrize(("value", "was_wrong"), [("A", True), ("1", False)])
+def test_an_older_proof_with_a_message_constant_is_not_reused(spec, tmp_path, value, was_wrong):
+    text = f"message A\nconst M = {value}\nvar x: bool = false\naction go {{ x := M == M }}\n"
+    (tmp_path / "abstract.dsm").write_text(text)
+    path = spec(f'{text}refines r of "abstract.dsm" {{ }}')
+    assert is_corrected(path, "message-constant") == was_wrong

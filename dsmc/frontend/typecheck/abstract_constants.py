@@ -8,7 +8,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import abstract_values, constants, conversion, expressions, types
 from dsmc.frontend.typecheck.conversion import POISON
-from dsmc.frontend.typecheck.scope import CONSTANT, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.evaluate import World, evaluate
@@ -24,6 +24,8 @@ def translate(abstract: Scope, name: str, value: x.Lit, declared: t.Type | None)
     has_named_type = any(isinstance(part, _NAMED) for part in t.inside(value.type))
     if not has_named_type or declared == t.UNKNOWN:
         return value
+    if any(isinstance(part, t.Message) for part in t.inside(value.type)):
+        abstract.corrected.add(Corrected.MESSAGE_CONSTANT)
 
     failure = f"cannot set the constant `{name}`"
     try:

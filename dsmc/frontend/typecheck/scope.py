@@ -47,6 +47,7 @@ class Corrected(enum.Enum):
     NESTED_PARAMETER = enum.auto()
     OTHER_SPEC = enum.auto()
     MAPPED_DEFAULTS = enum.auto()
+    MESSAGE_CONSTANT = enum.auto()
 
 
 class Env(Frozen):

@@ -723,4 +723,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         "the fault `duplicate` did not write an item of a `Topic` twice",
         affected_components.duplicates_topic,
     ),
+    Correction(
+        "message-constant",
+        "an abstract spec sent another message than the one in a constant that `refines` had set",
+        spellings.passes_message_constant,
+    ),
 )

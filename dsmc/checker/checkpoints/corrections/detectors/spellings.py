@@ -174,6 +174,11 @@ def maps_type_with_defaults(job: Job, _: System) -> bool:
     return _has(job, Corrected.MAPPED_DEFAULTS)
 
 
+def passes_message_constant(job: Job, _: System) -> bool:
+    """Return whether `refines` gives an abstract constant a value that can hold a message."""
+    return _has(job, Corrected.MESSAGE_CONSTANT)
+
+
 def shares_name_with_other_spec(job: Job, _: System) -> bool:
     """Return whether the code of a refining or an abstract spec uses a name that the other one could take."""
     return _has(job, Corrected.OTHER_SPEC)
