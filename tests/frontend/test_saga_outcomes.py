@@ -97,7 +97,8 @@ def test_a_compensated_saga_must_end(checked, giving_up, word):
 def test_a_missing_declaration_is_an_error_that_shows_the_line(lowered, steps, events, code, line):
     text = f"""enum Step {{ pay, ship }}
         history s: saga{steps}
-        role Shop {{ var paid: bool; process {{ {events} }} }}"""
+        role Shop {{ var paid: bool; process {{ {events} }} }}
+        guarantee all_or_compensated(s)"""
     with pytest.raises(Mistakes) as caught:
         lowered(text)
     (error,) = caught.value.diagnostics
