@@ -563,4 +563,45 @@ def test_an_older_proof_with_a_message_constant_is_not_reused(spec, tmp_path, va
     text = f"message A\nconst M = {value}\nvar x: bool = false\naction go {{ x := M == M }}\n"
     (tmp_path / "abstract.dsm").write_text(text)
     path = spec(f'{text}refines r of "abstract.dsm" {{ }}')
-    assert is_corrected(path, "message-constant") == was_wrong
+    assert is_corrected(path, "same-number") == was_wrong
+
+
+KEYED = """message M(n: Node)
+{roles}
+var x: partial_map<{key}, bool> = {{}}
+action go {{ x[{entry}] := true }}
+"""
+SWAP = "type A = B; type B = A"
+
+
+@pytest.mark.parametrize(
+    ("key", "entry"),
+    [("(Node, bool)", "({}, true)"), ("option<message>", "some(M({}))"), ("message", "M({})")],
+)
+@pytest.mark.parametrize(("node", "steps"), [("A", 1), ("B", None)])
+def test_the_nodes_inside_a_key_follow_their_roles(write, key, entry, node, steps):
+    roles = "role A { }; role B { }"
+    abstract = KEYED.format(roles=roles, key=key, entry=entry.format("A"))
+    concrete = KEYED.format(roles=roles, key=key, entry=entry.format(node))
+    expect(refine(write, concrete, abstract, SWAP), steps)
+
+
+@pytest.mark.parametrize(("node", "steps"), [("A", None), ("B", 1)])
+def test_the_order_of_roles_does_not_matter_to_a_key(write, node, steps):
+    abstract = KEYED.format(roles="role A { }; role B { }", key="message", entry="M(A)")
+    concrete = KEYED.format(roles="role B { }; role A { }", key="message", entry=f"M({node})")
+    expect(refine(write, concrete, abstract), steps)
+
+
+def test_no_entry_of_a_shared_message_is_dropped(write):
+    text = "message M(n: 0..{0})\nvar x: partial_map<message, bool> = {{}}\n"
+    text += "action go {{ x[M({0})] := true }}\n"
+    with pytest.raises(Mistakes, match="do not have the same keys"):
+        refine(write, text.format(2), text.format(1))
+
+
+def test_a_constant_must_fit_its_abstract_capacity(write):
+    rest = "var x: bool = false\naction go { x := true }\n"
+    abstract = f"message P; const K: seq<message, 1> = [P]\n{rest}"
+    with pytest.raises(Mistakes, match="cannot set the constant `K`"):
+        refine(write, f"message Z; message P\n{rest}", abstract, "const K = [P, P]")

@@ -25,7 +25,7 @@ def translate(abstract: Scope, name: str, value: x.Lit, declared: t.Type | None)
     if not has_named_type or declared == t.UNKNOWN:
         return value
     if any(isinstance(part, t.Message) for part in t.inside(value.type)):
-        abstract.corrected.add(Corrected.MESSAGE_CONSTANT)
+        abstract.corrected.add(Corrected.SAME_NUMBER)
 
     failure = f"cannot set the constant `{name}`"
     try:
@@ -69,6 +69,8 @@ def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:
     used_cases = set(t.list_used_cases(value.type, value.value))
     converter = abstract_values.Converter(abstract, rebound, used_cases)
     converted = converter.convert(value, retype(to, rebound))
+    if not evaluate(converted.exists, World({})):
+        raise abstract_values.MismatchError("D615", f"its value is no `{t.show(to)}`")
     return x.Lit(evaluate(converted.value, World({})), to).at(value.span)
 
 

@@ -47,7 +47,7 @@ class Corrected(enum.Enum):
     NESTED_PARAMETER = enum.auto()
     OTHER_SPEC = enum.auto()
     MAPPED_DEFAULTS = enum.auto()
-    MESSAGE_CONSTANT = enum.auto()
+    SAME_NUMBER = enum.auto()
 
 
 class Env(Frozen):

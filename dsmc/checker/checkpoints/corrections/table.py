@@ -724,8 +724,8 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_components.duplicates_topic,
     ),
     Correction(
-        "message-constant",
-        "an abstract spec sent another message than the one in a constant that `refines` had set",
-        spellings.passes_message_constant,
+        "same-number",
+        "`refines` took a message in a constant, or a node in a key, for another with its number",
+        spellings.converts_by_number,
     ),
 )

@@ -174,9 +174,9 @@ def maps_type_with_defaults(job: Job, _: System) -> bool:
     return _has(job, Corrected.MAPPED_DEFAULTS)
 
 
-def passes_message_constant(job: Job, _: System) -> bool:
-    """Return whether `refines` gives an abstract constant a value that can hold a message."""
-    return _has(job, Corrected.MESSAGE_CONSTANT)
+def converts_by_number(job: Job, _: System) -> bool:
+    """Return whether `refines` passes a message in a constant, or a key that holds a message or a node."""
+    return _has(job, Corrected.SAME_NUMBER)
 
 
 def shares_name_with_other_spec(job: Job, _: System) -> bool:
