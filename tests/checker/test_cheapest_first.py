@@ -49,7 +49,8 @@ def test_a_spec_with_much_code_begins_in_c(spec, actions, engine):
 
 
 def test_after_a_cheap_search_only_the_unreduced_graph_is_built(spec):
-    report = check_text(spec, COUNTERS)
+    """The step back gives the work a cycle, without which no graph would be needed."""
+    report = check_text(spec, COUNTERS + "fair action back when a == 1 { a -= 1 }")
     assert report.result("done").word == "holds"
     (graph,) = (attempt for attempt in report.attempts if attempt.reason == "stuck")
     assert (graph.statistics.states, graph.statistics.complete) == (61 * 61, True)
@@ -127,4 +128,4 @@ def test_the_search_at_rest_chooses_the_first_method(spec, monkeypatch, applied,
 
     context = CheckContext(job, Options(), Runner(Limits()))
     find_stuck_states(context, question._replace(growing=frozenset(growing)), list_holding)
-    assert methods[0] == first
+    assert methods[:2] == ["acyclic work", first]  # the former searches nothing

@@ -33,6 +33,8 @@ def write_role(other, code):
 )
 def test_a_plain_event_beside_another_thread(spec, other, kind, own, remote, warns):
     text = f"history h: {kind}\n{write_role(other, own)}role B {{ process {{ {remote} }} }}"
+    if kind.startswith("saga"):  # otherwise nothing is demanded of its events
+        text += "\nguarantee all_or_compensated(h)"
     assert list_warned(spec, text) == ([own] if warns and other else [])
 
 

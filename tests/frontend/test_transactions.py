@@ -85,6 +85,7 @@ def test_updates_that_the_commit_would_hide_take_effect_at_once(checked, code, w
 )
 def test_a_saga_event_just_after_the_commit_is_reported(spec, code, warns):
     text = f"history trip: saga<1..1>\nrole R {{ process {{ trip.begin; db.start(); {code} }} }}"
+    text += "\nguarantee all_or_compensated(trip)"
     assert ("D851" in [one.code for one in estimate_warnings(*load(spec(BOOK + text)))]) == warns
 
 

@@ -29,6 +29,7 @@ REACTIONS = {
     "run_late": "it follows a lost connection or an unknown outcome",
     "run_out": "a lease that is not renewed must expire",
     "age": "likewise",
+    "catch_up": "it follows a stale read",
 }
 
 

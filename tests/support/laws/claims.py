@@ -9,6 +9,8 @@ from unittest import mock
 
 from dsmc import Mistakes
 from dsmc.analyses.mutation.sites import list_mutations
+from dsmc.frontend.compile import program_of
+from dsmc.frontend.readings import find_all_readings
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.numbers import Numbers
 from dsmc.ir import system as y
@@ -94,8 +96,12 @@ def solve(subject, rng):
     if rows.keys() != reports.keys():
         yield differ("other values are rejected", f"{sweep}: {sorted(rows)}")
         return
+    readings = {reading.name for reading in find_all_readings(program_of(subject.job))}
     for answer in data["answers"]:
         name = answer["property"]
+        if name in readings:
+            yield skip("the plain checks of this law have no stricter readings")
+            continue
         claims = [
             (value, row["properties"][name]["verdict"])
             for value, row in rows.items()
