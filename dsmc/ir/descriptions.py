@@ -40,6 +40,7 @@ class Sense(enum.Enum):
     # Topics.
     APPEND = enum.auto()  # an item and its partition
     FETCH = enum.auto()  # an item, its offset and its partition
+    BUFFER = enum.auto()  # the producer keeps an item, so nothing reaches the topic
 
 
 class Description(Frozen):
