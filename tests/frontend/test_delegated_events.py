@@ -71,11 +71,11 @@ def test_sessions_of_one_node_can_overlap(checked):
 
 
 @pytest.mark.parametrize(
-    "event", ["tx[1].abort", "tx[(c, -1)].abort", "tx[(c, 0, 0)].abort", "k[c].vote(true)"]
+    "event", ["tx[1].abort", "tx[(c, -1)].abort", "tx[(c, 0, 0)].abort", "k[c].show(true)"]
 )
 def test_misuse(lowered, event):
     with pytest.raises(Mistakes) as caught:
-        lowered(SERVED.replace("tx[c].abort", event) + "history k: commit<Client>")
+        lowered(SERVED.replace("tx[c].abort", event) + "history k: replicas<bool, bool>")
     assert [problem.code for problem in caught.value.diagnostics] == ["D531"]
 
 

@@ -14,6 +14,7 @@ def find_warnings(spec):
         text = f"""import "std/database.dsm"
         use db: Database<1..2, bool>
         history s: saga<1..2>
+        guarantee all_or_compensated(s)
         message Done
         var charged: bool = false
         role R {{ var busy: bool = false

@@ -28,8 +28,12 @@ def _accept(file, *lines):
 
 #: For a command that looks for dead code or vacuity beside a violation.
 _KEEP_GOING = 'dsmc() { command dsmc "$@" --keep-going; }'
+_NAME_SEQUENTIAL = "sed -i.old 's/history.jsonl --json/& -g all -g sequential/' keys.json"
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
+    # After a violation, only a named `sequential` is searched for, and it alone has a witness here.
+    ("release_08d4483a", "history_keys"): _NAME_SEQUENTIAL,
+    ("release_246d402c", "history_keys"): _NAME_SEQUENTIAL,
     # These passed beside a violation in a log, an unfinished id, or code that fails after a restart.
     ("release_246d402c", "log_keys"): (
         """sed -i.old -E 's/(two_leaders.jsonl --json", "exit": )0/\\11/' keys.json"""
