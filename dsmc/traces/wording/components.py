@@ -63,7 +63,8 @@ def _add_arrow(trace: TraceData, step: Step, lane: int, messages: list[Message])
     """Append the message for a step's operations on a lane, and return the step that has it."""
     instance = trace.lanes[lane].name
     shown = [one for one in step.operations if one.instance == instance and not one.is_bookkeeping]
-    if not shown or step.lane is None or step.lane == lane:
+    stays_at_node = all(operation.sense is Sense.BUFFER for operation in shown)
+    if stays_at_node or step.lane is None or step.lane == lane:
         return step
 
     number = len(messages)
