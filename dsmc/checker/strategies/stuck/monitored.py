@@ -47,6 +47,9 @@ class MonitoredGraph(Method):
     name = "state graph with monitors"
     is_aside = True
     takes_passengers = True
+    #: Whether a state that seems stuck is searched again with finer counts of messages.
+    #: It may really be stuck, and the graph with observers, which can show that, should not have to wait.
+    refines_counts = False
 
     def examine(self, task: Task) -> Findings | None:
         """See `Method`."""
@@ -64,7 +67,8 @@ class MonitoredGraph(Method):
         searched = search_reduced(graphs, task)
         audit = Audit(system, list_switches(smaller.applied), PendingClaims(), (smaller,))
         searched = searched._replace(audits=(audit, *searched.audits))
-        return searched.report({name: _judge(name, searched.found) for name in task.names})
+        outcomes = {name: _judge(name, searched.found, self.refines_counts) for name in task.names}
+        return searched.report(outcomes)
 
     def _shrink(self, system: y.System, allowed: Reductions) -> Reduced | None:
         """Return the system whose graph is searched, unless the method declines. Raises `ReductionError`."""
@@ -85,7 +89,7 @@ def reduce_with_monitors(system: y.System, allowed: Reductions, switch: str) -> 
     return part if switch in list_switches(part.applied) else None
 
 
-def _judge(name: str, found: GraphResult) -> Outcome:
+def _judge(name: str, found: GraphResult, refines_counts: bool) -> Outcome:
     shown = found.answers[name]
     loops = None
     if found.statistics.complete and _can_settle(shown):
@@ -94,7 +98,9 @@ def _judge(name: str, found: GraphResult) -> Outcome:
         # The whole graph may be too large to reach this loop, which deserves a warning.
         loops = Loops(failing=list_titles(found, shown.failing_loop))
     refinement = Refinement(
-        growing=found.growing, misleading=shown.misleading, needs_counts=not shown.can_always_escape
+        growing=found.growing,
+        misleading=shown.misleading,
+        needs_counts=refines_counts and not shown.can_always_escape,
     )
     return Outcome(is_proved=_can_settle(shown), refinement=refinement, loops=loops)
 

@@ -23,6 +23,7 @@ class Subsystems(MonitoredGraph):
 
     name = "state graph of one subsystem"
     takes_passengers = False  # their conditions may tie the subsystems together
+    refines_counts = True  # this graph is far smaller than the one that follows
 
     def _shrink(self, system: y.System, allowed: Reductions) -> Reduced | None:
         has_only_sagas = all(observer.history.is_saga for observer in system.observers)
