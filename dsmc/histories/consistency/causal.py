@@ -133,7 +133,8 @@ def _find_missed_write(one: _History, reads: list[int], start: int) -> tuple[int
 
     Nothing before the position `start` can be in between.
     """
-    source, key = one.seen.source[reads[0]], one.get_key(reads[0])
+    source = one.seen.source[reads[0]]
+    key = one.get_key(reads[0])
     past = one.causal_order.list_past(reads, lambda number: one.positions[number] > start)
     after_source = {source}
     #: For each operation, a write that is in its past and after the source.
@@ -196,7 +197,8 @@ def _list_misplaced(
     one: _History, reads: list[int], positions: Mapping[int, int]
 ) -> Iterator[Edge]:
     """Yield edges to the common source of some reads, from the writes in their past that stand after it."""
-    source, key = one.seen.source[reads[0]], one.get_key(reads[0])
+    source = one.seen.source[reads[0]]
+    key = one.get_key(reads[0])
     if source is None:
         return  # the history is causal, so they have no write in their past
     searched: set[int] = set()

@@ -160,7 +160,8 @@ def explain_edges(
     steps = []
     reasons = []
     for edge in edges:
-        before, after = operations[edge.before], operations[edge.after]
+        before = operations[edge.before]
+        after = operations[edge.after]
         because = edge.because.format(
             before=words.named(before),
             after=words.named(after),

@@ -81,7 +81,11 @@ def merge_accesses(source: Source, call: Call, invoked: Any, completed: Any, key
 def _parse_rows(source: Source, event: Event, value: Any, keys: Ids) -> Rows:
     if value is not None and not is_transaction(value):
         refuse(source, event.at, "expected a transaction: a list of accesses", _SHAPE)
-    return tuple((f, keys.read(key), rest[0] if rest else None) for f, key, *rest in value or ())
+    rows = []
+    for function, key, *rest in value or ():
+        argument = rest[0] if rest else None
+        rows.append((function, keys.read(key), argument))
+    return tuple(rows)
 
 
 def _match(requested: Rows, returned: Rows) -> bool:

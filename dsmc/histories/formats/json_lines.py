@@ -47,11 +47,13 @@ def operations(source: Source, skip: Skip = discard) -> Operations:
         if row.get(key) is not None
     }
     ranks = {time: rank for rank, time in enumerate(polled(sorted(times)))}
-    sessions, objects = Ids(), Ids()
+    sessions = Ids()
+    objects = Ids()
     found = []
     for id, row in enumerate(polled(rows)):
-        names = sessions.read(row["session"]), objects.read(row.get("object"))
-        found.append(_operation(id, *names, row, ranks).at(span_line(source, row.at)))
+        session = sessions.read(row["session"])
+        key = objects.read(row.get("object"))
+        found.append(_operation(id, session, key, row, ranks).at(span_line(source, row.at)))
     return Operations(tuple(found))
 
 

@@ -99,7 +99,8 @@ class CommitMonitor(Monitor):
         if not event.method:  # a crash or a recovery is no call of the history
             return self._crash_or_recover(event)
 
-        is_yes, id = event.args[0], event.args[1:]
+        is_yes = event.args[0]
+        id = event.args[1:]
         if event.method == "vote":
             code = self._vote(event.node, is_yes, id)
         else:
