@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from functools import reduce
+from itertools import pairwise
 
 from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
@@ -26,7 +27,7 @@ def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budge
 
     All orders are looked at if that is quick; otherwise one is shown. Raises `Exhausted`.
     """
-    if spec.name in COLLECTIONS and len(operations) > _SMALL:
+    if len(operations) > _SMALL and _has_costly_states(spec, operations):
         return _first(spec, operations, budget)
     search = Search(spec, operations, foresight=False)
     for _ in range(_MOST_SLICES + len(operations) // _OPERATIONS_PER_SLICE):
@@ -34,6 +35,17 @@ def narrowed(spec: Specification, operations: Sequence[Operation], budget: Budge
             assert isinstance(found, Stuck)
             return found
     return _first(spec, operations, budget)
+
+
+def _has_costly_states(spec: Specification, operations: Sequence[Operation]) -> bool:
+    """Return whether listing every order is too costly. A counter has only one unless operations overlap."""
+    if spec.name != "counter":
+        return spec.name in COLLECTIONS
+    in_order = sorted(operations, key=lambda operation: operation.invoked)
+    return any(
+        earlier.returned is None or earlier.returned >= later.invoked
+        for earlier, later in pairwise(in_order)
+    )
 
 
 def start_search(spec: Specification, operations: Sequence[Operation]) -> Search:
