@@ -14,7 +14,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import Any
 from unittest.mock import patch
 
 from bench.ladder.cases import PRODUCTION, SHIPPED, Case
@@ -44,19 +43,14 @@ class Mechanism:
     reductions: Reductions = Reductions()  # noqa: RUF009 - immutable
 
 
-def _edit_schedule(*kinds: SideWorkKind, **fields: Any) -> dict[str, object]:
-    """Return a replacement of the schedule, with other `fields` in the rows of some kinds of side work."""
-
-    def list_edited(allowed: Reductions, *, is_urgent: bool) -> dict[SideWorkKind, Share]:
-        shares = list_shares(allowed, is_urgent=is_urgent)
-        return shares | {kind: shares[kind]._replace(**fields) for kind in kinds}
-
-    return {"dsmc.checker.plan.schedule.list_shares": list_edited}
-
-
 def _unschedule(*kinds: SideWorkKind) -> dict[str, object]:
     """Return the replacement of the schedule in which some kinds of side work never start."""
-    return _edit_schedule(*kinds, starts=())
+
+    def list_edited(*, is_urgent: bool) -> dict[SideWorkKind, Share]:
+        shares = list_shares(is_urgent=is_urgent)
+        return shares | {kind: shares[kind]._replace(start=math.inf) for kind in kinds}
+
+    return {"dsmc.checker.plan.schedule.list_shares": list_edited}
 
 
 _RAFT = Case(
@@ -76,6 +70,7 @@ _SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expe
 _TURN_GOSSIP = Case(
     "turn_gossip", _BENCH / "side_work/turn_gossip.dsm", body="expect agree violated"
 )
+_NO_BURSTS = {"dsmc.checker.run.bursts.Bursts.is_due": False}
 _FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
     Mechanism(
@@ -85,7 +80,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "hunts",
-        _unschedule(SideWorkKind.HUNTS, SideWorkKind.VARIANT_HUNTS),
+        _unschedule(SideWorkKind.HUNTS) | _NO_BURSTS,
         replace(_PAXOS, body=f"{_PAXOS.body}; explore until first violation"),
         states=3_000_000,
     ),
@@ -101,7 +96,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "no timeouts first",
-        _unschedule(SideWorkKind.NO_TIMEOUTS),
+        _unschedule(SideWorkKind.SMALLER),
         Case(
             "shard_reparent",
             _BENCH / "side_work/shard_reparent.dsm",
@@ -132,12 +127,10 @@ MECHANISMS = (
         states=1_000_000,
         reductions=NO_REDUCTIONS,
     ),
-    Mechanism(
-        "a hunt before a proof", _unschedule(SideWorkKind.FIRST_HUNT), _PAXOS, states=3_000_000
-    ),
+    Mechanism("a hunt before a proof", _unschedule(SideWorkKind.HUNTS), _PAXOS, states=3_000_000),
     Mechanism(
         "boundary values",
-        _unschedule(SideWorkKind.BOUNDARIES),
+        _unschedule(SideWorkKind.WIDE_HUNTS),
         Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
@@ -146,18 +139,13 @@ MECHANISMS = (
         Case("torn_rows", _BENCH / "side_work/torn_rows.dsm", body="expect whole violated"),
     ),
     Mechanism(
-        "several hunts in one pause",
-        _edit_schedule(SideWorkKind.BOUNDARIES, hurry=None),
-        Case("digest", _BENCH / "side_work/digest.dsm", body="expect below_limit violated"),
-    ),
-    Mechanism(
         "coarse zones",
-        _unschedule(SideWorkKind.COARSE),
+        _unschedule(SideWorkKind.ZONES),
         Case("cluster_lease", _BENCH / "field/cluster_lease_fixed.dsm", body="expect all hold"),
     ),
     Mechanism(
         "few zones",
-        _unschedule(SideWorkKind.FEW_ZONES),
+        {"dsmc.checker.plan.zones._ZONE_LIMITS": ()},
         Case(
             "cluster_lease with a bug",
             _BENCH / "field/cluster_lease_bug.dsm",
@@ -191,7 +179,7 @@ MECHANISMS = (
         Case("hold_back", _BENCH / "side_work/hold_back.dsm", body="const N = 4; expect all hold"),
         states=1_000_000,
     ),
-    Mechanism("three nodes", _unschedule(SideWorkKind.THREE_NODES), _RAFT, states=3_000_000),
+    Mechanism("three nodes", _unschedule(SideWorkKind.SMALLER), _RAFT, states=3_000_000),
     Mechanism(
         "scaling a run up",
         {"dsmc.checker.explanations.smaller.confirming.scale_up": lambda *_: None},
@@ -253,7 +241,7 @@ MECHANISMS = (
         {"dsmc.checker.strategies.stuck.driver.Driver.follow_guesses": lambda *_: None},
         _TURN_GOSSIP,
     ),
-    Mechanism("turns for stuck states", _unschedule(SideWorkKind.STUCK_STATES), _TURN_GOSSIP),
+    Mechanism("turns for stuck states", _unschedule(SideWorkKind.APART), _TURN_GOSSIP),
     Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},

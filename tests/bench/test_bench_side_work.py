@@ -51,7 +51,7 @@ def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
 
 
 def test_hunts_can_be_disabled(check_digits, monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.HUNTS, first=0.001, factor=1)
+    run_at_once(monkeypatch, SideWorkKind.HUNTS, first=0.001)
     monkeypatch.setattr("bench.side_work.list_shares", schedule.list_shares)
 
     def list_reasons():

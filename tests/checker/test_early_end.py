@@ -29,7 +29,7 @@ NOT_CHECKED = "not checked after the violation: bounded, 1 assertion; `--keep-go
 
 @pytest.fixture(autouse=True)
 def _little_work(monkeypatch):
-    monkeypatch.setattr(countdown, "LEAST_WORK", 0.02)
+    monkeypatch.setattr(countdown, "SMALL_WORK", 0.02)
 
 
 @pytest.fixture
@@ -45,15 +45,27 @@ def list_words(report):
     return {result.name: result.word for result in report.results}
 
 
-def test_the_countdown_allows_as_much_work_again():
+def test_a_small_check_gets_a_little_more_work():
     clock = Countdown()
-    clock.add_work(3)
+    clock.add_work(0.01)
     assert not clock.has_begun
     clock.begin()
-    clock.add_work(2.5)
+    clock.add_work(0.015)
     clock.begin()
     assert not clock.is_over
-    clock.add_work(0.5)
+    clock.add_work(0.015)
+    assert clock.is_over
+
+
+@pytest.mark.parametrize("events", ["work begin", "mark_large begin", "begin mark_large"])
+def test_a_large_check_ends_at_once(events):
+    clock = Countdown()
+    for event in events.split():
+        assert not clock.is_over
+        if event == "work":
+            clock.add_work(3)
+        else:
+            getattr(clock, event)()
     assert clock.is_over
 
 
@@ -94,7 +106,7 @@ def test_a_small_spec_is_decided_but_not_reviewed(run):
 
 @pytest.mark.parametrize(("work", "note"), [(1, "see D881"), (0, "the check ended at a violation")])
 def test_a_doubt_still_takes_a_proof_back(run, monkeypatch, work, note):
-    monkeypatch.setattr(countdown, "LEAST_WORK", work)
+    monkeypatch.setattr(countdown, "SMALL_WORK", work)
     text = """var last: 0..2 = 0
 action scan { for n in {1, 2} { last := n } }
 invariant ascending { last != 1 }

@@ -73,25 +73,24 @@ def supervise(result, seconds):
     request = Preparation(Reason.STATIC_REDUCTIONS, frozenset({0}), Reductions())
     finder = Reanalyser(request, PreparedSystems((Reduced(None),), is_partial=True))
     scheduler = Scheduler(Query(Question(request.properties, 1)), [finder])
-    scheduler.given[finder] = schedule.ANALYSIS_WORK
     attempt, works = Attempt(request.reason, request.properties, SearchConfig()), []
     for second in range(1, seconds + 1):
-        advice = scheduler.advise(attempt, SearchSnapshot(second * 10**6, 1.0, second))
+        advice = scheduler.advise(attempt, SearchSnapshot(second * 10**6, 1.0, second, second))
         if follow(advice, lambda asked: works.append(asked.work) or result):
             return works, True
     return works, False
 
 
 @pytest.mark.parametrize("seconds", [20, 60, 600])
-def test_instalments_take_at_most_a_quarter_of_the_search(seconds):
+def test_instalments_take_at_most_half_of_the_search(seconds):
     works, is_abandoned = supervise(PreparedSystems((Reduced(None),), is_partial=True), seconds)
-    assert seconds / 10 - schedule.ANALYSIS_WORK <= sum(works) <= seconds / 4
+    assert seconds / 10 - schedule.ANALYSIS_WORK <= sum(works) <= seconds / 2
     assert not is_abandoned
 
 
 @pytest.mark.parametrize(("system", "is_abandoned"), [(None, False), ("smaller", True)])
 def test_a_search_restarts_only_for_another_system(system, is_abandoned):
-    assert supervise(PreparedSystems((Reduced(system),)), 600) == ([4], is_abandoned)
+    assert supervise(PreparedSystems((Reduced(system),)), 600) == ([8], is_abandoned)
 
 
 def test_a_long_loop_is_not_encoded():

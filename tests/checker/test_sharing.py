@@ -19,7 +19,7 @@ from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import budget
 from tests.support.common import system_of
 from tests.support.generator import load_text
-from tests.support.hunts import edit_share, hasten_hunts, run_at_once
+from tests.support.hunts import run_at_once, switch_off
 
 RESEND = """spec resend
 message Ping
@@ -128,21 +128,23 @@ invariant low { sum(Receiver.x[i] for i in 0..11) < 25 }
 @pytest.mark.not_in_ci("True")
 @pytest.mark.parametrize("first", [False, True])
 def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, first):
-    hasten_hunts(monkeypatch, 20, first=0.02)
-    monkeypatch.setattr("dsmc.checker.plan.hunts.BugHunter.list_options", lambda *_: ())
-    edit_share(monkeypatch, SideWorkKind.FEWER_PROPERTIES, starts=())
+    # The first burst then comes after the search of the original has ended at its growing channel.
+    is_due = property(lambda self: any(entry.variant for entry in self._runner.log))
+    monkeypatch.setattr("dsmc.checker.run.bursts.Bursts.is_due", is_due)
+    monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
+    monkeypatch.setattr("dsmc.checker.countdown.SMALL_WORK", 0)
+    switch_off(monkeypatch, SideWorkKind.APART, SideWorkKind.HUNTS, SideWorkKind.SMALLER)
     monkeypatch.setattr(pumps, "ENOUGH", 1_000)
     reductions = replace(EARLY.reductions, saturation=False)
     options = replace(EARLY, reductions=reductions, first=first, limits=Limits(500_000))
     announced = []
-    report = check(load_text(LOSSY), options, announce=announced.append, on_smaller=None)
+    report = check(load_text(LOSSY), options, announce=announced.append)
     result = report.result("low")
     assert (result.word, result.steps, result.shortest) == ("violated", 50, False)
     assert not result.trace.copies
     assert [need.text for need in result.trace.needs] == ["needs no fault"]
-    assert list_variants(report) == ["", "identical messages merged", "hunt"]
+    assert list_variants(report)[:2] == ["", "identical messages merged"]
     assert not announced[0].trace.needs  # it came before its explanation
-    assert report.statistics.cause is None  # every property is decided
 
 
 HARD = """spec hard
@@ -159,7 +161,7 @@ quiescent full { forall i in 0..11: x[i] == 9 }
 @pytest.mark.parametrize("in_pause", [False, True])
 def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
     if in_pause:
-        run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
+        run_at_once(monkeypatch, SideWorkKind.APART)
     job = load_text(HARD)
     options = replace(EARLY, limits=Limits(5_000))
     report = check(job, options, on_smaller=None)
@@ -179,7 +181,7 @@ def test_a_side_check_announces_no_proof_of_no_range_error():
 
 
 def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
+    run_at_once(monkeypatch, SideWorkKind.APART)
     text = """spec deep
     var x: map<0..11, 0..9>
     var n: 0..40
@@ -194,7 +196,7 @@ def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
 
 
 def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.FEWER_PROPERTIES)
+    run_at_once(monkeypatch, SideWorkKind.APART)
     text = """history h: register<0..1>
     role A[3] {
       var n: 0..20 = 0

@@ -1,17 +1,14 @@
 """How much work a search gives up for other work, and how its own work is counted."""
 
-import math
-
 import pytest
 
-from dsmc import Reductions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger, Proved, record_runs
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason, SearchSnapshot, follow
-from dsmc.checker.plan.schedule import FIRST_WORK, SideWorkKind, list_shares
+from dsmc.checker.plan.schedule import SideWorkKind, list_shares
 from dsmc.checker.plan.side_work import DirectTask, Scheduler, TurnFindings, find_stop
 from dsmc.checker.run.context import QueryContext, RunState
 from dsmc.checker.run.costs import make_meter
@@ -27,7 +24,7 @@ from tests.support.common import system_of
 pytestmark = pytest.mark.quick
 
 #: A search that is expected to take 240 units of work.
-GROWING = SearchSnapshot(10**6, 2.0, 30.0)
+GROWING = SearchSnapshot(10**6, 2.0, 30.0, 30.0)
 WRITERS = """history h: register<0..1> = 0
 guarantee linearizable(h)
 var x: map<0..3, 0..3>
@@ -38,13 +35,9 @@ role Client[2] {
 """
 
 
-SHARES = list_shares(Reductions(), is_urgent=False)
+SHARES = list_shares(is_urgent=False)
 QUERY = Query(Question(frozenset({0, 1}), error=2))
 ATTEMPT = Attempt(Reason.STATIC_REDUCTIONS, QUERY.question.wanted, SearchConfig())
-
-
-def find_spare(now, had):
-    return max(work for work in range(99) if SHARES[SideWorkKind.HUNTS].is_due(now, work, had, had))
 
 
 def make_runs(*numbers):
@@ -55,70 +48,48 @@ def test_every_kind_of_side_work_has_a_row():
     assert list(SHARES) == list(SideWorkKind)
 
 
-def test_the_clock_counts_only_under_a_time_limit():
-    assert GROWING.seconds_allowed == math.inf
-    assert find_spare(replace(GROWING, seconds_paused=1e6), 0) == find_spare(GROWING, 0) > 25
-
-
-def test_pauses_get_a_third_of_a_time_limit():
-    assert find_spare(replace(GROWING, seconds_allowed=60, seconds_paused=15), FIRST_WORK) == 5
-
-
-def test_each_kind_of_side_work_gets_its_first_turn():
-    now = replace(GROWING, seconds_allowed=60, seconds_paused=30)
-    assert (find_spare(now, 0), find_spare(now, FIRST_WORK)) == (FIRST_WORK, 0)
-
-
-@pytest.mark.parametrize(
-    ("work", "growth", "time_used", "is_due"),
-    [(15, 2.0, 0.4, False), (15, 2.0, 0.5, True), (40, 2.0, 0, True), (40, 0.9, 0.5, False)],
-)
-def test_smaller_instances_start_late_and_only_while_the_levels_grow(
-    work, growth, time_used, is_due
-):
-    share, now = (
-        SHARES[SideWorkKind.SMALLER],
-        SearchSnapshot(10**6, growth, work, time_used=time_used),
-    )
-    assert share.is_due(now, share.first, 0, 0) == is_due
-
-
-def test_the_options_of_a_task_take_turns_of_growing_size():
+def list_turns(kinds, works, attempt=ATTEMPT, **progress):
+    """Return the kind, the pause and the work of each turn in a search with some milestones."""
     turns = []
-    task = DirectTask(
-        SideWorkKind.FEWER_PROPERTIES,
-        lambda _: "ab",
-        lambda _, t: turns.append(t) or TurnFindings(),
-    )
-    scheduler = Scheduler(QUERY, [task])
-    for _ in range(9):
-        assert not follow(scheduler.advise(ATTEMPT, GROWING), None)
-    assert turns == [("a", 4, 0), ("b", 4, 0), ("a", 12, 1)]
+
+    def make_task(kind):
+        def record(paused, work):
+            turns.append((kind, paused.work, work))
+            return TurnFindings()
+
+        return DirectTask(kind, lambda _: True, record)
+
+    scheduler = Scheduler(QUERY, map(make_task, kinds))
+    for work in works:
+        now = replace(GROWING, work=work, own_work=work, **progress)
+        assert not follow(scheduler.advise(attempt, now), None)
+    return turns
 
 
-@pytest.mark.parametrize(
-    ("states", "work", "successful", "tried"),
-    [
-        (10, 0.2, "", ""),
-        (10, 0.3, "", "ab"),
-        (10, 300.0, "", "abcd"),
-        (10, 3.0, "b", "ab"),
-        (10_000, 3.0, "", "a"),
-    ],
-    ids=["too early", "small budget", "large budget", "success", "fast states"],
-)
-def test_hunts_do_not_wait_for_the_next_slow_state(states, work, successful, tried):
-    options = []
+@pytest.mark.parametrize("works", [range(1, 100), [99]], ids=["running", "resumed"])
+def test_a_kind_gets_its_share_whenever_the_work_has_doubled(works):
+    turns = list_turns([SideWorkKind.HUNTS], works)
+    assert [turn[1:] for turn in turns] == [(2, 0.5), (16, 1), (32, 2), (64, 4)]
 
-    def hunt(_, turn):
-        options.append(turn.option)
-        return TurnFindings(make_runs(0, 1)) if turn.option == successful else TurnFindings()
 
-    scheduler = Scheduler(QUERY, [DirectTask(SideWorkKind.BOUNDARIES, lambda _: "abcd", hunt)])
+def test_the_kinds_take_their_turns_in_the_order_of_the_table():
+    kinds = [SideWorkKind.SMALLER, SideWorkKind.HUNTS, SideWorkKind.PROOF]
+    assert [kind for kind, _, _ in list_turns(reversed(kinds), [2])] == kinds
+
+
+def test_a_kind_accompanies_only_its_kind_of_search():
     symbolic = replace(ATTEMPT, config=SearchConfig(engine="symbolic"))
-    now = replace(GROWING, states=states, growth=1.0, work=work, own_work=work)
-    follow(scheduler.advise(symbolic, now), None)
-    assert "".join(options) == tried
+    turns = list_turns([SideWorkKind.HUNTS, SideWorkKind.ZONES], [8], symbolic)
+    assert {kind for kind, _, _ in turns} == {SideWorkKind.ZONES}
+
+
+@pytest.mark.parametrize(("seconds", "work"), [(12, 4), (600, 16)])
+def test_a_turn_gets_at_most_a_third_of_a_time_limit(seconds, work):
+    assert list_turns([SideWorkKind.PROOF], [2], seconds_allowed=seconds)[0][2] == work
+
+
+def test_a_failed_check_starts_no_side_work():
+    assert not list_turns(SideWorkKind, [99], has_failed=lambda: True)
 
 
 @pytest.mark.parametrize(
@@ -144,23 +115,23 @@ def test_a_search_is_needed_while_a_verdict_depends_on_it(fields, waiting, gaine
     )
 
 
-def take_one_turn(query, gain, kind=SideWorkKind.HUNTS):
-    scheduler = Scheduler(query, [DirectTask(kind, lambda _: "a", lambda *_: gain)])
+def take_one_turn(query, gain):
+    scheduler = Scheduler(query, [DirectTask(SideWorkKind.HUNTS, lambda _: True, lambda *_: gain)])
     return scheduler, follow(scheduler.advise(ATTEMPT, GROWING), None)
 
 
-@pytest.mark.parametrize(("witnesses", "work"), [((0,), 2), ((0, 1), 0.5)])
+@pytest.mark.parametrize(("witnesses", "work"), [((0,), 3), ((0, 1), 0.5)])
 def test_the_search_gets_less_work_to_shorten_a_witness(witnesses, work):
     scheduler, _ = take_one_turn(
         replace(QUERY, facts=replace(QUERY.facts, witnesses=frozenset(witnesses))),
-        TurnFindings(make_runs(0, 1)),
+        TurnFindings(make_runs(0, 1), is_hunted=True),
     )
     later = [replace(GROWING, work=GROWING.work + more) for more in (work - 0.1, work)]
     assert [follow(scheduler.advise(ATTEMPT, now), None) for now in later] == [False, True]
 
 
 def test_the_runs_of_a_smaller_instance_end_the_search_at_once():
-    assert take_one_turn(QUERY, TurnFindings(make_runs(0, 1)), SideWorkKind.REPLAY)[1]
+    assert take_one_turn(QUERY, TurnFindings(make_runs(0, 1)))[1]
 
 
 @pytest.mark.parametrize("temporal", [frozenset(), frozenset({3})])

@@ -17,8 +17,9 @@ from dsmc.checker.explanations.smaller.dimensions import list_dimensions
 from dsmc.checker.explanations.smaller.order import FIRST_WORK, plan_trials
 from dsmc.checker.explanations.smaller.sizes import Size
 from dsmc.checker.options import Growth, SmallerInstance
-from dsmc.checker.plan.schedule import Funding, SideWorkKind, Start
+from dsmc.checker.plan.schedule import SearchKind, SideWorkKind
 from dsmc.checker.results import LogEntry
+from dsmc.checker.run.context import RunState
 from dsmc.checker.strategies import searching
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.stop import time_limit
@@ -26,7 +27,7 @@ from dsmc.frontend.project import Overrides
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.smaller import describe_instance
-from tests.support.hunts import edit_share, run_at_once
+from tests.support.hunts import check_instances_early, edit_share
 
 #: It has (TOP + 1) ** DIGITS * (SIDE + 1) states.
 DIGITS = """spec digits
@@ -53,7 +54,7 @@ def run(run_dsmc):
 @pytest.fixture
 def eager(monkeypatch):
     """Check smaller instances at the first pause of a search."""
-    run_at_once(monkeypatch, SideWorkKind.SMALLER, first=1e4)
+    check_instances_early(monkeypatch, first=1e4)
 
 
 @pytest.mark.usefixtures("eager")
@@ -248,9 +249,8 @@ def test_decided_properties_are_left_out(spec, eager):
 
 
 def test_a_time_limit_brings_the_first_instances_forward(spec, monkeypatch):
-    edit_share(
-        monkeypatch, SideWorkKind.SMALLER, starts=(Start(time_used=1e-5),), funding=Funding.EXTRA
-    )
+    edit_share(monkeypatch, SideWorkKind.SMALLER, start=0, during=SearchKind.ANY)
+    monkeypatch.setattr(schedule, "_LATE_TIME", 1e-5)
     (job,) = load(spec(DIGITS + DEEP))
     for seconds, is_tried in ((600, True), (1e9, False)):
         report = check(job, Options(engine="python", limits=Limits(seconds=seconds)))
@@ -381,7 +381,7 @@ def test_no_instance_follows_one_that_runs_out_of_memory(spec, monkeypatch):
 
 def test_an_instance_stops_when_its_work_runs_out(spec):
     (job,) = load(spec(DIGITS + DEEP))
-    one = trial.Trial(job, Overrides(("DIGITS=8",)), Options(engine="python"), None)
+    one = trial.Trial(job, Overrides(("DIGITS=8",)), Options(engine="python"), RunState(Limits()))
     found, size = one.run(0.0)
     assert (found.is_decided, size.needs_work) == (False, True)
     assert found.statistics.states < 5_000

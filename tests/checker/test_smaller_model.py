@@ -54,6 +54,21 @@ def test_the_printed_model_accepts_the_code_that_needs_a_larger_instance(run_dsm
     assert run_dsmc("test", spec(text + model), "--strict").exit_code == 0
 
 
+def test_no_model_is_printed_that_has_lost_all_faults(run_dsmc, spec):
+    text = """role A {
+      stable lives: 0..1 = 0
+      var x: map<0..4, 0..4>
+      on restart { lives := 1 }
+      action count(i in 0..4) when lives == 1 and x[i] < 4 { x[i] += 1 }
+      action warm_up when lives == 0 and x[0] == 0 { x[0] := 1 }
+    }
+    faults { restart A at most 1 }
+    invariant low { sum(A.x[i] for i in 0..4) < 22 - A.lives }"""
+    output = run_dsmc("check", spec(text), *LIMIT, "--no-reductions").stdout
+    assert "low holds with --faults ''" in output
+    assert "paste this model" not in output
+
+
 def test_the_printed_model_repeats_the_network_of_a_message(run_dsmc, spec):
     text = (
         DIGITS

@@ -1,5 +1,6 @@
 """The first smaller instance has three nodes, and its counterexamples are shown and carried over."""
 
+from functools import cache
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,8 @@ from dsmc.checker.explanations.smaller.dimensions import list_dimensions, lower_
 from dsmc.checker.explanations.smaller.trials import Trials
 from dsmc.checker.known import KnownResults
 from dsmc.checker.plan.schedule import SideWorkKind
+from dsmc.checker.run.context import RunState
+from dsmc.checker.subject import subject
 from dsmc.frontend.variants import derive
 from dsmc.reports.smaller import describe_instance
 from tests.support.hunts import run_at_once
@@ -26,9 +29,11 @@ def try_three_nodes(path, *works):
     """Return the trials, the decided results and the announcements after turns with some work."""
     (job,), known, announced = load(path), KnownResults(None, lambda _: None), []
     known.begin(derive(job).system)
-    trials = Trials(job, Options(engine="python"), known, None, announced.append)
+    options = Options(engine="python")
+    confirmed = ConfirmedRuns(job, options, known, cache(lambda: subject(job, known.system)))
+    trials = Trials(job, options, known, RunState(Limits()), confirmed, announced.append)
     for work in works:
-        assert trials.try_three_nodes(work, lambda: None) == ""
+        assert trials.hunt(work, lambda: None, allows_timeouts=False) == ""
     return trials, known.decided, announced
 
 
@@ -124,7 +129,7 @@ def test_undecided_three_nodes_are_reported_and_leave_work_for_other_instances(s
 @pytest.mark.slow
 @pytest.mark.parametrize("quiescence", [True, False])
 def test_a_lasso_from_three_nodes_ends_the_search(spec, monkeypatch, quiescence):
-    run_at_once(monkeypatch, SideWorkKind.THREE_NODES)
+    run_at_once(monkeypatch, SideWorkKind.SMALLER)
     text = """const X = 9
         role A[X] { var n: 0..9 = 0; fair action go when n < 9 { n += 1 } }
         eventually odd { sum(a.n for a in A) == 99 }"""

@@ -7,7 +7,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import check
 from dsmc.checker.plan.schedule import SideWorkKind
 from tests.support.common import ROOT
-from tests.support.hunts import run_at_once
+from tests.support.hunts import check_instances_early, run_at_once
 
 #: The client counts the calls that time out. Each may stay in flight, which multiplies the states.
 CLIENT = """import "std/rpc.dsm"
@@ -56,15 +56,15 @@ def test_a_budget_of_the_spec_is_not_raised(run):
 
 
 def test_a_long_search_pauses_for_them(run, monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.FEW_TIMEOUTS)
+    check_instances_early(monkeypatch)
     report = run(1, Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000)))
     assert report.results[0].word == "violated"
-    assert list_instances(report)[0] == "-D api.SLOW_TIMEOUTS=1"
+    assert list_instances(report)[:2] == ["-D api.SLOW_TIMEOUTS=0", "-D api.SLOW_TIMEOUTS=1"]
     assert report.most_states < 500_000
 
 
 def test_a_long_search_first_tries_no_timeouts_with_the_faults(spec, monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.NO_TIMEOUTS)
+    run_at_once(monkeypatch, SideWorkKind.SMALLER)
     text = CLIENT.replace("NEEDED", "1").replace("SETTINGS", "") + "faults { lose at most 1 }"
     options = Options(threads=1, first=True, minimise=False, limits=Limits(states=500_000))
     report = check(*load(spec(text)), options)

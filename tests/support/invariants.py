@@ -10,7 +10,7 @@ import pytest
 
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
-from dsmc.checker.plan.schedule import SideWorkKind, Start
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
@@ -21,7 +21,7 @@ from dsmc.search.invariants.learner import Learner
 from dsmc.search.invariants.stated import StatedInvariants
 from dsmc.search.invariants.walks import Sampler
 from tests.support import oracle
-from tests.support.hunts import edit_share
+from tests.support.hunts import run_at_once, switch_off
 
 #: Small specs need few samples, and with few the learner guesses more wrong lemmas.
 _FIRST_STEPS, _AUDIT_STEPS = 1_000, 1_000
@@ -66,10 +66,8 @@ def prove_at_once():
         mock.patch("dsmc.engine.progress._LEAST", 2),
         pytest.MonkeyPatch.context() as patch,
     ):
-        patch.setattr("dsmc.checker.plan.schedule.HOPELESS", (Start(),))
-        edit_share(patch, SideWorkKind.PROOF, first=WORK)
-        for other in (SideWorkKind.THREE_NODES, SideWorkKind.FIRST_HUNT):
-            edit_share(patch, other, starts=())
+        run_at_once(patch, SideWorkKind.PROOF, first=WORK)
+        switch_off(patch, SideWorkKind.SMALLER, SideWorkKind.HUNTS)
         yield
 
 

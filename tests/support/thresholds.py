@@ -26,7 +26,7 @@ _THRESHOLDS = {
     ),
     "_SAMPLED_STATES": (4, "checker.strategies.stuck.graphs"),
     "MOST_UNREDUCED_STATES": (16, "checker.plan.schedule"),
-    "REANALYSIS_STATES": (4, "checker.plan.schedule"),
+    "REANALYSIS_STATES": (4, "checker.plan.analyses"),
     "LEFTOVERS_STATES": (4, "checker.plan.analyses"),
     "STATES_IN_QUEUES": (16, "checker.plan.variants"),
     "_BATCH": (2, "search.temporal.python_graph"),
@@ -45,5 +45,5 @@ def lower_plan_thresholds():
         for name, (value, _) in _THRESHOLDS.items():
             for module in modules[name]:
                 patch.setattr(module, name, value)
-        run_at_once(patch, SideWorkKind.REANALYSIS)
+        run_at_once(patch, SideWorkKind.REDUCTIONS)
         yield

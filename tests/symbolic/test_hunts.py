@@ -6,14 +6,14 @@ from dsmc import Limits, Options, load
 from dsmc.backends.symbolic.paths import Explorer, UnsupportedError
 from dsmc.checker.api import check
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.schedule import SideWorkKind, Start
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run import boundaries
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.reports.commands.check import report_text
 from dsmc.search.symbolic import space
 from tests.support.common import words
-from tests.support.hunts import edit_share
+from tests.support.hunts import edit_share, run_at_once
 from tests.support.interrupts import interrupted
 
 HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\nvar x: Money = 0\nvar n: 0..2 = 0\n"
@@ -156,8 +156,7 @@ invariant p { rounds < 60 }
 
 @pytest.fixture
 def hunts_early(monkeypatch):
-    for kind in (SideWorkKind.STALLS, SideWorkKind.BOUNDARIES):
-        edit_share(monkeypatch, kind, starts=(Start(),), first=1e-4)
+    run_at_once(monkeypatch, SideWorkKind.WIDE_HUNTS, first=0.02)
     monkeypatch.setattr(schedule, "SHORTEN_WORK", 0.0)
 
 
@@ -242,7 +241,7 @@ def test_without_fairness_any_state_is_a_stall(run):
 
 def test_a_stall_ends_an_endless_search_for_range_errors(run, hunts_early, monkeypatch):
     monkeypatch.setattr(space, "BATCH", 1)
-    edit_share(monkeypatch, SideWorkKind.STALLS, first=0.02)
+    edit_share(monkeypatch, SideWorkKind.WIDE_HUNTS, first=0.02)
     endless = "var count: Money = 0\naction up when count < TOP { count += 1 }\n"
     report = run(STALLS + endless + "eventually p { n == 2 }", hunt=False)
     assert words(report) == {"p": "violated"}

@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import ledger
 from dsmc.checker.api import check, compile_job
 from dsmc.checker.ledger import record_search
-from dsmc.checker.plan.schedule import Funding, SideWorkKind, Start
+from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.plan.side_work import Scheduler
 from dsmc.engine.outcome import Precision
 from dsmc.reduce.delays.step import add_delays
@@ -19,7 +19,7 @@ from dsmc.search.handles.oracle import Oracle
 from tests.support.common import ROOT
 from tests.support.generator import load_text
 from tests.support.generator.shapes.stamps import write_stamps
-from tests.support.hunts import edit_share, run_at_once
+from tests.support.hunts import run_at_once
 from tests.support.laws.law import AGREES
 from tests.support.laws.zones import compare_zones
 from tests.support.specs import TIMED_MODELS
@@ -200,50 +200,51 @@ invariant near { n == 0 or x - y <= 1000 }
 """
 
 
-def check_with(kind, text, monkeypatch):
-    edit_share(monkeypatch, kind, starts=(Start(),), funding=Funding.EXTRA)
+def check_with(reason, text, monkeypatch):
+    """Check a spec whose search pauses at once for the coarse search, and perhaps for the hunt."""
+    run_at_once(monkeypatch, SideWorkKind.ZONES)
+    if reason == "coarse":
+        monkeypatch.setattr("dsmc.checker.plan.zones._ZONE_LIMITS", ())
     report = check(load_text(text), Options(engine="symbolic", threads=1))
-    assert any(entry.reason == kind.name.lower() for entry in report.attempts)
+    assert any(entry.reason == reason for entry in report.attempts)
     return report, {result.name: result for result in report.results}
 
 
 def test_a_coarse_proof_ends_the_search(monkeypatch):
-    report, results = check_with(SideWorkKind.COARSE, WIDE, monkeypatch)
+    report, results = check_with("coarse", WIDE, monkeypatch)
     assert results["near"].verdict is Verdict.HOLDS
     assert any("those of a coarse search" in note for note in report.notes)
 
 
-@pytest.mark.parametrize("kind", [SideWorkKind.COARSE, SideWorkKind.FEW_ZONES])
-def test_the_exact_search_decides_the_rest(kind, monkeypatch):
+@pytest.mark.parametrize("reason", ["coarse", "few_zones"])
+def test_the_exact_search_decides_the_rest(reason, monkeypatch):
     text = f"""{WIDE}invariant spurious {{ n < 9 or x <= 500 or y <= 500 }}
     invariant narrow {{ n < 9 or x <= 500 }}
     invariant low {{ n < 9 or y <= 500 }}
     reachable corner {{ n == 9 and x > 500 and y > 500 }}\n"""
-    _, results = check_with(kind, text, monkeypatch)
+    _, results = check_with(reason, text, monkeypatch)
     holding = {name for name, result in results.items() if result.verdict is Verdict.HOLDS}
     assert holding == {"near", "spurious"}
     assert all(results[name].verdict is Verdict.VIOLATED for name in ("narrow", "low", "corner"))
 
 
 def test_a_coarse_search_with_a_range_error_proves_nothing(monkeypatch):
-    _, results = check_with(
-        SideWorkKind.COARSE, f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch
-    )
+    _, results = check_with("coarse", f"{WIDE}action over when n == 9 {{ x += 1 }}\n", monkeypatch)
     assert results["near"].verdict is Verdict.UNKNOWN
 
 
 def test_a_coarse_proof_leaves_vacuity_to_the_exact_search(monkeypatch):
     text = f"{WIDE}invariant idle {{ (n == 9 and x > 500 and y > 500) implies x > 400 }}\n"
-    assert check_with(SideWorkKind.COARSE, text, monkeypatch)[1]["idle"].vacuity
+    assert check_with("coarse", text, monkeypatch)[1]["idle"].vacuity
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
-    report, results = check_with(SideWorkKind.COARSE, text, monkeypatch)
+    report, results = check_with("coarse", text, monkeypatch)
     assert results["idle"].vacuity, "the search for its antecedent settles the doubt"
     assert not any("unknown whether idle holds vacuously" in note for note in report.notes)
 
 
 def test_a_failed_audit_gives_a_warning_and_no_proof(monkeypatch):
     plant(monkeypatch, *FAULTS["hull: one side is left out"][2:])
-    report, _ = check_with(SideWorkKind.COARSE, WIDE, monkeypatch)
+    report, _ = check_with("coarse", WIDE, monkeypatch)
     assert "D825" in [warning.code for warning in report.warnings]
     assert not any(entry.decided for entry in report.attempts if entry.reason == "coarse")
 
@@ -262,7 +263,7 @@ def test_a_run_that_the_coarse_search_has_missed_voids_its_proofs(is_noticed_in_
     text = f"""{WIDE.replace("9", "60")}invariant early {{ n < 20 }}
     invariant late {{ n < 60 }}
     reachable halfway {{ n == 30 }}\n"""
-    report, results = check_with(SideWorkKind.COARSE, text, monkeypatch)
+    report, results = check_with("coarse", text, monkeypatch)
     assert [warning.code for warning in report.warnings] == ["D825"]
     expected = ["holds", "violated"] if is_noticed_in_time else ["unknown", "unknown"]
     assert [results[name].word for name in ("early", "near", "late")] == ["violated", *expected]
@@ -285,7 +286,9 @@ quiescent q { R.n < 60 or R.x + R.x + R.x != 77001 }
 
 def test_an_alarm_that_a_hunt_has_found_still_voids_coarse_proofs(monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
-    run_at_once(monkeypatch, SideWorkKind.BOUNDARIES)
-    edit_share(monkeypatch, SideWorkKind.COARSE, starts=(Start(states=20),), funding=Funding.EXTRA)
+    run_at_once(monkeypatch, SideWorkKind.WIDE_HUNTS)
+    run_at_once(monkeypatch, SideWorkKind.ZONES)
+    monkeypatch.setattr("dsmc.checker.plan.zones._ZONE_LIMITS", ())
+    monkeypatch.setattr("dsmc.checker.plan.zones._is_fragmented", lambda p: p.progress.states >= 20)
     report = check(load_text(ALARM), Options(engine="symbolic", reductions=Reductions(after=0)))
     assert {result.verdict for result in report.results} == {Verdict.VIOLATED}

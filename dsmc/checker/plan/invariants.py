@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from dsmc.base.frozen import replace
 from dsmc.checker.findings import SearchOutcome, skip_search
 from dsmc.checker.ledger import Ledger
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Announcement, ProofRequest, Reason, Steps
+from dsmc.checker.plan.requests import Announcement, ProofRequest, Steps
 from dsmc.checker.plan.schedule import SideWorkKind
-from dsmc.checker.plan.side_work import PausedSearch, Turn, TurnFindings
+from dsmc.checker.plan.side_work import PausedSearch, TurnFindings
 
 
 class InvariantFinder:
@@ -25,20 +23,18 @@ class InvariantFinder:
         self._may_try = query.policy.learns_invariant and not query.config.checkpoint
         self.found = skip_search()
 
-    def list_options(self, paused: PausedSearch) -> Iterator[Reason]:
-        """Offer to learn an invariant, if that is untried and one of the user's properties is undecided."""
-        undecided = self._undecided - paused.decided - self._query.question.probes
-        if not (self._may_try and undecided):
-            return
+    def applies(self, paused: PausedSearch) -> bool:
+        """Return whether a proof is untried, and the search will hardly decide the open properties."""
         part = paused.attempt.part
         if part and part.system.observers:
-            return  # only a search can judge full histories
-        yield Reason.INVARIANT
+            return False  # only a search can judge full histories
+        undecided = self._undecided - paused.decided - self._query.question.probes
+        return self._may_try and bool(undecided) and paused.is_hopeless
 
-    def run(self, paused: PausedSearch, turn: Turn) -> Steps[TurnFindings]:
+    def run(self, paused: PausedSearch, work: float) -> Steps[TurnFindings]:
         """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
         self._may_try = False
-        self.found = yield ProofRequest(self._undecided - paused.decided, turn.work)
+        self.found = yield ProofRequest(self._undecided - paused.decided, work)
         if self._query.question.error in self.found.ledger.proved:
             # Without range errors, no later search can void the proofs.
             yield Announcement(self.found)

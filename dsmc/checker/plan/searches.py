@@ -8,17 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from dsmc.base.frozen import replace
-from dsmc.checker.findings import SearchOutcome, skip_search
-from dsmc.checker.plan import schedule
 from dsmc.checker.plan.attempts import search_with_tasks
-from dsmc.checker.plan.escalation import list_settled
 from dsmc.checker.plan.liveness import check_liveness, check_separately
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Hunt, Plan, Preparation, PreparedSystems, Reason
+from dsmc.checker.plan.requests import Plan
 from dsmc.checker.plan.safety import check_safety
 from dsmc.checker.plan.side_work import Scheduler, SideTask
-from dsmc.engine.stop import Cause, Stop
 
 
 def plan_searches(query: Query, tasks: Sequence[SideTask] = ()) -> Plan:
@@ -27,8 +22,6 @@ def plan_searches(query: Query, tasks: Sequence[SideTask] = ()) -> Plan:
         from dsmc.checker.plan.symbolic import check_symbolically
 
         return (yield from check_symbolically(query, tasks))
-    if query.only_hunt:
-        return (yield from _hunt_once(query, query.only_hunt))
     explicit = _check_explicitly(query, Scheduler(query, tasks))
     has_wide_choices = bool(query.facts.width)
     if has_wide_choices and not query.stays_explicit:
@@ -49,22 +42,3 @@ def _check_explicitly(query: Query, scheduler: Scheduler) -> Plan:
     if query.question.temporal:
         return check_liveness(query, attempt, scheduler)
     return search_with_tasks(query, attempt, scheduler)
-
-
-def _hunt_once(query: Query, hunt: Hunt) -> Plan:
-    """Apply the static reductions, and run one incomplete search for counterexamples.
-
-    Doubts about the reductions are dropped. They matter only to proofs, and a hunt proves nothing.
-    """
-    request = Preparation(
-        Reason.STATIC_REDUCTIONS,
-        query.question.wanted,
-        query.reductions,
-        work=schedule.ANALYSIS_WORK,
-    )
-    prepared: PreparedSystems = yield request
-    if not prepared.parts:
-        return skip_search(prepared.stopped or Stop(Cause.ABANDONED))
-    targets = query.question.required_safety - list_settled(query, prepared.parts)
-    found: SearchOutcome = yield replace(hunt, properties=targets, part=prepared.parts[0])
-    return replace(found, doubts=())

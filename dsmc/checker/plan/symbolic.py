@@ -5,24 +5,29 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.findings import SearchOutcome, skip_search
+from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger, record_stop
 from dsmc.checker.plan import totals
 from dsmc.checker.plan.attempts import PYTHON_STATES, search_with_tasks
-from dsmc.checker.plan.hunts import WideHunter
+from dsmc.checker.plan.hunts import BoundaryHunter, StallHunter
 from dsmc.checker.plan.liveness import announce_safety, reduce_liveness
 from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Plan, Reason
 from dsmc.checker.plan.safety import check_safety
-from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.plan.side_work import Scheduler, SideTask
-from dsmc.checker.plan.zones import CoarseProver, ZoneHunter
+from dsmc.checker.plan.zones import ZoneSearches
 from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
 
 #: These reductions need an explicit engine, or samples of its states.
 _NOT_SYMBOLIC = ("partial_order", "saturation")
 #: Each further order of a loop that waits has zones of its own, which costs more than symmetry saves.
 _NOT_TIMED = (*_NOT_SYMBOLIC, "any_order")
+#: The work of each hunt among boundary values, after the engine has given up.
+_LAST_BOUNDARY_WORK = 1.0
+#: The last hunt for stalls gets this work, or this multiple of the searches' work. A brief query gives less.
+_LAST_STALL_WORK = 10.0
+_STALLS_PER_SEARCH = 4
+_BRIEF_STALL_WORK = 2.0
 
 
 def check_symbolically(query: Query, tasks: Sequence[SideTask]) -> Plan:
@@ -31,9 +36,6 @@ def check_symbolically(query: Query, tasks: Sequence[SideTask]) -> Plan:
     The symbolic engine keeps wide integers as unknowns, and has no graph in which to find cycles. Hunts make
     up for its gaps: they try boundary values, and look for runs that come to rest too early.
     """
-    if query.only_hunt:
-        return skip_search(Stop(Cause.ABANDONED))
-
     question = query.question
     temporal = question.required_temporal
     needed = question.required or frozenset({question.error})
@@ -41,11 +43,11 @@ def check_symbolically(query: Query, tasks: Sequence[SideTask]) -> Plan:
     query = _adapt_to_engine(query)
 
     hunted_safety = needed - temporal if may_hunt else frozenset()
-    boundary_hunter = WideHunter(SideWorkKind.BOUNDARIES, query, hunted_safety)
-    stall_hunter = WideHunter(SideWorkKind.STALLS, query, temporal)
+    boundary_hunter = BoundaryHunter(query, hunted_safety)
+    stall_hunter = StallHunter(query)
     if may_hunt and not query.policy.is_brief:
-        tasks = (*tasks, ZoneHunter(query), CoarseProver())
-    scheduler = Scheduler(query, (*tasks, boundary_hunter, stall_hunter))
+        tasks = (*tasks, ZoneSearches(query))
+    scheduler = Scheduler(query, (*tasks, stall_hunter, boundary_hunter))
 
     found = yield from _check_safety_first(query, scheduler)
     rest = query.ask(temporal=question.temporal - found.ledger.decided)
@@ -56,8 +58,11 @@ def check_symbolically(query: Query, tasks: Sequence[SideTask]) -> Plan:
     # A hunt may still find a run for a property that the engine has given up on.
     attempt = Attempt(Reason.INITIAL, needed, query.config)
     if Cause.UNSUPPORTED in map(cause_of, found.list_stops()):
-        yield from scheduler.run_after(boundary_hunter, attempt, found)
-    yield from scheduler.run_after(stall_hunter, attempt, found)
+        yield from scheduler.give_last_turn(boundary_hunter, attempt, found, _LAST_BOUNDARY_WORK)
+    work = max(_LAST_STALL_WORK, _STALLS_PER_SEARCH * scheduler.search_work)
+    if query.policy.is_brief:
+        work = _BRIEF_STALL_WORK
+    yield from scheduler.give_last_turn(stall_hunter, attempt, found, work)
     return scheduler.conclude(needed, found)
 
 

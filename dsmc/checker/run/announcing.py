@@ -72,6 +72,8 @@ class Announcer:
             if number in self._shown
             and (known.has_listener or known.on_verdict or limits_calls(prop))
         }
+        #: Receives the number of a property whose counterexample is not one of the user's program.
+        self.on_spurious: Callable[[int], None] = lambda _: None
         self._ledger = Ledger()
         #: The properties whose runs were already fetched from a search.
         self._fetched: set[int] = set()
@@ -119,6 +121,7 @@ class Announcer:
             is_run_built = runs[number] is not NOT_TOLD
             if number not in self._shown or not is_run_built:
                 continue
+            is_spurious = False
             # The replay may overrun the time limit. A run that fails it is simply not announced.
             with catch_stop(self._notice), overtime(), suppress(ReplayError):
                 found = skip_search().add(record_runs({number: runs[number]}))
@@ -126,6 +129,10 @@ class Announcer:
                 result = evidence.judge_unexplained(number)
                 if result.is_unexplained and self._carries_over(result, evidence, number):
                     self._publish(result, evidence.conclude([number]), evidence)
+                else:
+                    is_spurious = not is_witness(self._properties[number])
+            if is_spurious:
+                self.on_spurious(number)
 
     def _carries_over(self, result: Result, evidence: Evidence, number: int) -> bool:
         """Return whether a run of the searched variant is also a run of the user's program.

@@ -15,9 +15,8 @@ from dsmc.checker.plan.query import Query
 from dsmc.checker.plan.requests import Attempt, Hunt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import QueryContext
-from dsmc.checker.run.hunts import choose_hunted, minimise_runs, restrict_faults
+from dsmc.checker.run.hunts import choose_hunted, minimise_runs
 from dsmc.checker.run.searching import Searcher
-from dsmc.engine.doubts import Doubt, DoubtKind
 from dsmc.engine.stop import catch_stop
 
 
@@ -30,8 +29,6 @@ class Hunter:
         self._runner = context.runner
         self._machine = context.machine
         self._query = context.query
-        #: For each property, the faults under which it was checked exhaustively.
-        self.safe_faults: dict[int, str] = {}
 
     def hunt(self, hunt: Hunt) -> SearchOutcome:
         """Run a hunt, unless a checkpoint has its result."""
@@ -53,18 +50,15 @@ class Hunter:
         query = replace(query, facts=replace(query.facts, width=0))  # a hunt is not part of a race
         if hunt.cut or hunt.reason is Reason.STALLS:
             return self._hunt_widely(query, hunt)
-        if hunt.reason in (Reason.NO_FAULTS, Reason.FEWER_FAULTS):
-            found = self._search_with_fewer_faults(query, hunt)
-        else:
-            attempt = Attempt(
-                hunt.reason,
-                query.question.wanted,
-                replace(query.config, engine="c", depth_first=True),
-                part=hunt.part and choose_hunted(hunt.part, hunt.reason),
-                supervisors=query.supervisors,
-                seed=hunt.seed,
-            )
-            found = Searcher(self._context._replace(query=query)).explore(attempt)
+        attempt = Attempt(
+            hunt.reason,
+            query.question.wanted,
+            replace(query.config, engine="c", depth_first=True),
+            part=hunt.part and choose_hunted(hunt.part),
+            supervisors=query.supervisors,
+            seed=hunt.seed,
+        )
+        found = Searcher(self._context._replace(query=query)).explore(attempt)
 
         # A hunt proves nothing, and its runs need not be the shortest.
         runs = found.ledger.select(hunt.properties).runs
@@ -94,24 +88,3 @@ class Hunter:
         if caught.reason:
             return skip_search(caught.reason).add(record_stop(hunt.properties, caught.reason))
         return found
-
-    def _search_with_fewer_faults(self, query: Query, hunt: Hunt) -> SearchOutcome:
-        """Follow the whole plan on a system without faults, or with each fault at most once."""
-        reason = hunt.reason
-        part = hunt.part and choose_hunted(hunt.part, reason)
-        alarms = part.number_claims(query.facts.names).stop_at if part else frozenset()
-        reductions = query.reductions.without(("partial_order", "saturation"))
-        if alarms:  # an unreduced search would spend the whole turn in observers
-            reductions = replace(reductions, after=0)
-
-        system = restrict_faults(self._machine.system, once=reason is Reason.FEWER_FAULTS)
-        query = replace(query, reductions=reductions, config=replace(query.config, engine="c"))
-        found = self._decide(self._machine.for_system(system), query, reason.value)
-
-        wanted = query.question.wanted
-        if query.question.error not in found.ledger.runs:
-            self.safe_faults |= dict.fromkeys(wanted & found.ledger.proved, reason.value)
-        if alarms.intersection(wanted, found.ledger.runs):
-            # The paused search would raise the same alarm, and could then prove nothing.
-            return replace(found, doubts=(Doubt(DoubtKind.ALARM),))
-        return replace(found, doubts=())

@@ -1,4 +1,4 @@
-"""The ingredients of bug hunts: systems with fewer faults, random runs, and minimisation."""
+"""The ingredients of bug hunts: random runs and minimisation."""
 
 from __future__ import annotations
 
@@ -9,15 +9,12 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import is_witness
-from dsmc.checker.plan.requests import Reason
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher, list_milestones
 from dsmc.engine.simulate import Plan, Simulated
 from dsmc.engine.stop import Abandoned, Cause, Stop, catch_stop, cause_of, time_limit
 from dsmc.ir import expr as x
-from dsmc.ir import stmt as s
-from dsmc.ir import types as t
-from dsmc.ir.system import Action, Kind, Purpose, System
+from dsmc.ir.system import Kind
 from dsmc.reduce.delays.leaping import add_leaps, has_long_waits
 from dsmc.reduce.interface import Reduced, list_switches
 from dsmc.search.api import walk
@@ -26,58 +23,22 @@ from dsmc.search.result import SearchResult, Unfinished
 
 #: The length of a random run. Every third hunt takes longer ones, in proportion to its number.
 _RUN_LENGTH = 100
+#: The number of the first such hunt. Its runs leave time for the many steps of an unreduced system.
+LONG_RUNS_SEED = 2
 #: Work is counted in steps, so only this ends a hunt in a slice that has none.
 _MOST_RUNS = 2_000_000
 
 
-def count_most_faults(system: System) -> int:
-    """Return 0 if there are no faults, otherwise the largest fault budget or 1."""
-    has_faults = any(action.origin.kind is Kind.FAULT for action in system.actions)
-    return max([1, *_list_budgets(system).values()]) if has_faults else 0
-
-
-def restrict_faults(system: System, *, once: bool) -> System:
-    """Remove the fault steps, or let them use each budget only `once`.
-
-    The variables stay, and no fault keeps a state from being quiescent or deadlocked, so a trace of
-    the restricted system is a trace of the system.
-    """
-    budgets = _list_budgets(system)
-
-    def restrict(action: Action) -> Action:
-        if action.origin.kind is not Kind.FAULT:
-            return action
-        assigned = s.assigned(action.body)
-        still_full = [
-            x.equal(budget, x.Lit(full, budget.type))
-            for budget, full in budgets.items()
-            if budget.name in assigned
-        ]
-        if not still_full:
-            return action
-        return replace(action, guard=x.conjunction([*still_full, action.guard]))
-
-    kept = (action for action in system.actions if once or action.origin.kind is not Kind.FAULT)
-    return replace(system, actions=tuple(map(restrict, kept)))
-
-
-def _list_budgets(system: System) -> dict[x.Global, int]:
-    """Return the variables that count the remaining faults, each with its initial value."""
-    budgets = Purpose.BUDGET.select(system.variables).values()
-    return {x.Global(v.name, v.type): (t.size(v.type) or 1) - 1 for v in budgets}
-
-
-def choose_hunted(part: Reduced, reason: Reason) -> Reduced | None:
+def choose_hunted(part: Reduced) -> Reduced | None:
     """Return the system to hunt in while a search explores `part`. None stands for the unreduced one."""
-    if reason is Reason.RANDOM and has_long_waits(part.system):
+    if has_long_waits(part.system):
         # Random runs leap over such waits, and a leap of a reduced system does not lift.
         return None
     if "saturation" in list_switches(part.applied):
         part = part.without_saturation()  # its runs do not lift
     part = part.without_partial_order()  # it pays only in a complete search
-    if reason is Reason.RANDOM:
-        # A search may leave a state to another interleaving, but a random run would end there.
-        part = replace(part, system=replace(part.system, expanded=x.TRUE))
+    # A search may leave a state to another interleaving, but a random run would end there.
+    part = replace(part, system=replace(part.system, expanded=x.TRUE))
     return part if part.applied else None
 
 
@@ -95,7 +56,7 @@ def run_randomly(
 
     kinds = [action.origin.kind for action in machine.system.actions]
     faults = kinds.index(Kind.FAULT) if Kind.FAULT in kinds else None
-    depth = _RUN_LENGTH * (seed + 1 if seed % 3 == 2 else 1)
+    depth = _RUN_LENGTH * (seed + 1 if seed % 3 == LONG_RUNS_SEED else 1)
     plan = Plan(_MOST_RUNS, depth, seed, "swarm", limits.seconds, postpone_from=faults)
     runs = _walk_with_leaps(machine, goal, plan, stop_at_goal)
 

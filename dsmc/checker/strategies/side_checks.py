@@ -4,8 +4,7 @@ Fewer properties. A property about the end of a run or about every step rules ou
 history observer multiplies the states, and liveness waits for safety. So the other properties are also
 checked without them, as `--property` would.
 
-Hunts. The runs of an over-approximation may be spurious, so its hunts look in the original program and in
-an under-approximation.
+Real runs. Once an over-approximation has given a spurious run, an under-approximation is searched.
 
 Stuck states. `never stuck` is searched only at rest, and the methods for its other states may end far sooner.
 """
@@ -13,6 +12,7 @@ Stuck states. `never stuck` is searched only at rest, and the methods for its ot
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Callable, Collection, Iterable
 from typing import TYPE_CHECKING
 
@@ -28,9 +28,9 @@ from dsmc.checker.ledger import (
     record_stop,
 )
 from dsmc.checker.plan.query import Query
-from dsmc.checker.plan.requests import Advice, Attempt, Hunt, Reason, SearchSnapshot
-from dsmc.checker.plan.schedule import LAST_HUNTS, SideWorkKind
-from dsmc.checker.plan.side_work import DirectTask, PausedSearch, Turn, TurnFindings, find_stop
+from dsmc.checker.plan.requests import Advice, Attempt, Reason, SearchSnapshot
+from dsmc.checker.plan.schedule import REFUTING_WORK, SideWorkKind
+from dsmc.checker.plan.side_work import DirectTask, PausedSearch, TurnFindings, find_stop
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.plan.variants import CombinedEvidence, PlannedVariant, VariantFindings
 from dsmc.engine.outcome import Verdict
@@ -41,8 +41,12 @@ from dsmc.reduce.interface import Reduced, list_names, list_switches
 if TYPE_CHECKING:
     from dsmc.checker.strategies.stuck.verdicts import NeverStuck
 
-#: Every so many hunts, one searches the under-approximation.
-_HUNTS_PER_SEARCH = 3
+#: A search at rest that has done less work may end before another method has begun.
+_STUCK_START = 2.0
+#: A check of fewer properties needs a new analysis. That pays only beside a search that promises this work.
+_LONG_WORK = 32.0
+#: The least work for such a check.
+_GROUP_WORK = 4.0
 #: Every search checks these kinds of property.
 _SHARED = (y.Assertion, y.NoError)
 
@@ -67,6 +71,9 @@ class SideChecks:
         self._searched_part: Reduced | None = None
         #: The groups of properties that need no further turn.
         self._finished_groups: set[frozenset[str]] = set()
+        self._turns = Counter[frozenset[str]]()
+        #: The properties for which the under-approximation was searched.
+        self._refuted: set[int] = set()
         self._ledger = Ledger()
         self._real_sources: set[EvidenceSource] = set()
         #: The properties that no side check has shown to be free of range errors.
@@ -77,9 +84,8 @@ class SideChecks:
         #: Why a search was abandoned: empty if it had nothing left to decide, None if none was.
         self.stop: str | None = None
         self.tasks = (
-            DirectTask(SideWorkKind.VARIANT_HUNTS, self._list_hunts, self._hunt),
-            DirectTask(SideWorkKind.STUCK_STATES, self._offer_never_stuck, self._seek_stuck_states),
-            DirectTask(SideWorkKind.FEWER_PROPERTIES, self._offer_groups, self._take_turn),
+            DirectTask(SideWorkKind.APART, self._may_be_stuck, self._seek_stuck_states),
+            DirectTask(SideWorkKind.APART, self._has_groups, self._check_groups),
         )
 
     def finish(self, found: SearchOutcome) -> SearchOutcome:
@@ -174,58 +180,51 @@ class SideChecks:
         self._ledger = Ledger({**known, **new})
         return Ledger(new)
 
-    def _list_hunts(self, paused: PausedSearch) -> list[SideWorkKind]:
-        """Offer a hunt if the searched system is an over-approximation, and some property is open."""
-        return (
-            [SideWorkKind.VARIANT_HUNTS] if self._variant.hunted and self._list_open(paused) else []
-        )
+    def refute(self, number: int) -> None:
+        """Look for a real counterexample in an under-approximation, after this variant gave a spurious one.
 
-    def _hunt(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
-        """Look for a real counterexample while an over-approximation is searched, whose own may be spurious.
-
-        Two of three turns take random runs of the original program. The third searches an
-        under-approximation.
+        A bug that needs a retry mostly shows as a spurious run first, since a copy of a message takes fewer
+        steps than a resend.
         """
-        assert self._variant.hunted
-        original, under = self._variant.hunted
-        takes_random_runs = (turn.number + 1) % _HUNTS_PER_SEARCH != 0
-        if takes_random_runs:
-            hunt = Hunt(Reason.RANDOM, frozenset(), turn.work, seed=LAST_HUNTS + turn.number)
-            side = replace(original, hunt=hunt)
-        else:
-            side = replace(under, deadline=Deadline(turn.work))
-        open_names = self._list_names(self._list_open(paused))
-        side = replace(side.select(open_names), label=side.label or "hunt")
-
+        refuter = self._variant.refuter
+        if refuter is None or number in self._refuted:
+            return
+        self._refuted.add(number)
+        side = replace(refuter.select(self._list_names([number])), deadline=Deadline(REFUTING_WORK))
         other = self._decide(side)
         new = self._adopt(other, VariantRelation.UNDER_APPROXIMATION, other.list_spurious(side))
-        if original.parent is None:  # otherwise its runs are those of another approximation
+        assert refuter.parent is not None
+        if refuter.parent.parent is None:  # otherwise its runs are those of another approximation
             self._real_sources.update(
-                e.source for e in new.entries.values() if isinstance(e, Transferred)
+                entry.source for entry in new.entries.values() if isinstance(entry, Transferred)
             )
-        return self._make_gain()
 
     def _list_never_stuck(self, paused: PausedSearch) -> tuple[str, ...]:
         properties = (self._system.properties[n] for n in sorted(self._list_open(paused)))
         return tuple(prop.name for prop in properties if y.is_never_stuck(prop))
 
-    def _offer_never_stuck(self, paused: PausedSearch) -> list[SideWorkKind]:
-        """Offer a turn at stuck states, if that may decide a property that is open at rest."""
+    def _may_be_stuck(self, paused: PausedSearch) -> bool:
+        """Return whether a turn at stuck states may decide a property, while the search at rest grows."""
         names = self._list_never_stuck(paused)
-        if names and self._never_stuck and self._never_stuck().can_use_turn(names):
-            return [SideWorkKind.STUCK_STATES]
-        return []
+        is_long = paused.work >= _STUCK_START and paused.progress.growth >= 1
+        if not (names and self._never_stuck and is_long):
+            return False
+        return self._never_stuck().can_use_turn(names)
 
-    def _seek_stuck_states(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
+    def _seek_stuck_states(self, paused: PausedSearch, work: float) -> TurnFindings:
         """Give the search for stuck states a turn. Its counterexamples are runs of the original program."""
         assert self._never_stuck is not None
         names = self._list_never_stuck(paused)
-        for found in self._never_stuck().take_turn(names, self._variant.growing, turn.work):
+        for found in self._never_stuck().take_turn(names, self._variant.growing, work):
             same = VariantRelation.SAME_PROGRAM
             violation = found.ledger.transfer(same, found.evidence, self._system)
             self._ledger = Ledger({**violation.entries, **self._ledger.entries})
             self._real_sources.add(found.evidence)
         return self._make_gain()
+
+    def _has_groups(self, paused: PausedSearch) -> bool:
+        has_groups = bool(self._offer_groups(paused))
+        return has_groups and paused.progress.forecast(paused.work) >= _LONG_WORK
 
     def _offer_groups(self, paused: PausedSearch) -> list[frozenset[str]]:
         """Return the groups of open properties that are worth checking alone while this search is paused."""
@@ -243,9 +242,11 @@ class SideChecks:
         )
         return [group for group in groups if group not in self._finished_groups]
 
-    def _take_turn(self, paused: PausedSearch, turn: Turn) -> TurnFindings:
-        """Check the group of properties that the scheduler has chosen."""
-        self._check_alone(turn.option, turn.work)
+    def _check_groups(self, paused: PausedSearch, work: float) -> TurnFindings:
+        """Check the group of properties that has had the fewest turns."""
+        group = min(self._offer_groups(paused), key=self._turns.__getitem__)
+        self._turns[group] += 1
+        self._check_alone(group, max(work, _GROUP_WORK))
         return self._make_gain()
 
     def _check_alone(self, group: frozenset[str], work: float) -> CombinedEvidence:

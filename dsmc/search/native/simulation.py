@@ -24,7 +24,13 @@ from dsmc.engine.growing import EnoughError, Growing
 from dsmc.engine.lookout import Lookout
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Engine, Run
-from dsmc.engine.progress import Progress, SliceProgress, Watcher, find_next_milestone
+from dsmc.engine.progress import (
+    ObservedMilestone,
+    Progress,
+    SliceProgress,
+    Watcher,
+    find_next_milestone,
+)
 from dsmc.engine.simulate import Bounds, Plan, Simulated
 from dsmc.engine.stop import catch_stop
 from dsmc.search.native.binding import HashSet, Walk, WalkCounts
@@ -183,7 +189,10 @@ class _Simulation:
 
         milestones: tuple[Progress, ...] = ()
         if counts.steps >= self._next_milestone:
-            milestones = (Progress(**fields),)
+            milestone = Progress(**fields)
+            if self._machine.system.observers:
+                milestone = ObservedMilestone(**fields, observer_calls=walk.observer_calls)
+            milestones = (milestone,)
             self._next_milestone = find_next_milestone(counts.steps)
 
         if self._watch is not None:

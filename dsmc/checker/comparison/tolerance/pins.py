@@ -16,7 +16,6 @@ from dsmc.checker.expectations import list_pinned_names, list_pins, refuse_unkno
 from dsmc.checker.guarantee_parts import list_implied_parts, map_covered_parts
 from dsmc.checker.ledger import is_witness
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested.purposes import CheckPurpose
 from dsmc.checker.options import FurtherReading, Options, Report
 from dsmc.checker.readings.decide import list_readings
 from dsmc.checker.results import LogEntry, Result, Surprise
@@ -40,15 +39,13 @@ def add_pins(report: Report, options: Options, check: Checker, watch: Watcher | 
     if not names:
         return report
 
-    options = replace(options, properties=names)
+    options = replace(options, properties=names, minimise=False)
     began = time.perf_counter()
     with catch_stop() as caught:
         if report.interrupted:
             raise KeyboardInterrupt
         with enforce_limits(options.limits):
-            tolerance = find_tolerance(
-                report.job, options, check, watch, CheckPurpose.EXPECTED_TOLERANCE
-            )
+            tolerance = find_tolerance(report.job, options, check, watch)
             tolerance = compare_pins(tolerance, names)
         seconds = time.perf_counter() - began
         size = f"{tolerance.states:,} states"

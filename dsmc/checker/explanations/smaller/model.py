@@ -25,6 +25,7 @@ from dsmc.checker.review.dead_code import (
 )
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import RESUMABLE, catch_stop, cause_of, raise_stop
+from dsmc.frontend.compile import program_of
 from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote
 from dsmc.frontend.syntax import ast
@@ -44,15 +45,22 @@ def write_smaller_model(report: Report, options: Options, check: ModelCheck) -> 
     """Return the model of the largest smaller instance in which all that is unknown holds.
 
     There is none if any instance has a counterexample, because the design then needs a fix first.
+    Nor is an instance offered that has lost all the faults, because it would hide the likeliest bugs.
     Raises `KeyboardInterrupt`.
     """
     has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
     if has_violation or report.list_smaller_violations():
         return None
     for instance in filter(_is_proved, report.smaller):
+        if _can_fail(report.job) and not _can_fail(instance.job):
+            continue
         if model := _write_passing_model(report, instance, options, check):
             return model
     return None
+
+
+def _can_fail(job: Job) -> bool:
+    return bool(program_of(job).faults)
 
 
 def _write_passing_model(

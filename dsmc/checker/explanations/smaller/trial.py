@@ -19,11 +19,12 @@ from dsmc.checker.nested.purposes import CheckPolicy, CheckPurpose
 from dsmc.checker.options import Options, Report, Shortcut, SmallerInstance
 from dsmc.checker.results import Result
 from dsmc.checker.review.table import review_vacuity
+from dsmc.checker.run.context import RunState
 from dsmc.checker.run.costs import estimate_overhead
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.explicit import ProgramVariant
 from dsmc.engine.outcome import Statistics
-from dsmc.engine.progress import Progress, Watcher
+from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.frontend.project import Job, Overrides
 from dsmc.frontend.variants import derive
@@ -45,18 +46,18 @@ class Precedent(NamedTuple):
 
 
 class Trial:
-    """The check of one instance. Raises `Mistakes`."""
+    """The check of one instance, on behalf of that of the `requested` one. Raises `Mistakes`."""
 
     def __init__(
         self,
         job: Job,
         overrides: Overrides,
         options: Options,
-        watch: Watcher | None,
+        requested: RunState,
         precedent: Precedent = Precedent(),  # noqa: B008
     ) -> None:
         self._flags = format_flags(overrides)
-        self._watch = watch
+        self._requested = requested
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
         smaller = derive(job, constants=overrides.constants, faults=faults, properties=selected)
@@ -92,6 +93,8 @@ class Trial:
             instance = SmallerInstance(self._flags, self._variant.job, results, uncounted)
             if instance.violations and not isinstance(result.prop, NoError):
                 on_violation(instance)
+                if self._requested.countdown.has_begun:  # its run has failed that check
+                    self._runner.abandon()
 
         self._budget = work
         began = time.perf_counter()
@@ -130,5 +133,5 @@ class Trial:
             self._runner.abandon()
 
     def _show(self, now: Progress) -> None:
-        if self._watch:
-            self._watch(replace(now, note=f"smaller instance: {self._flags}"))
+        if watch := self._requested.watch:
+            watch(replace(now, note=f"smaller instance: {self._flags}"))

@@ -6,6 +6,7 @@ import ctypes
 import os
 import struct
 from abc import ABC, abstractmethod
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Literal, Self, cast
 
@@ -90,9 +91,12 @@ class ObserverCallback:
         resolver: PartialResolver | None,
     ) -> None:
         """Answer with `resolver`, or by default by running the observers in this process."""
-        # The callback shares this list, because a reference to `self` would form a cycle.
+        # The callback shares these, because a reference to `self` would form a cycle.
         errors: list[Exception] = []
+        calls = Counter[int]()
         self._errors = errors
+        #: How often each observer was asked.
+        self.calls = calls
         if not observers and not resolver:
             self.function = OBSERVER_CALLBACK()  # a null pointer, which C never calls
             return
@@ -106,6 +110,7 @@ class ObserverCallback:
             """
             if errors:
                 return _NO_ANSWER
+            calls[observer] += 1
             try:
                 query = (observer, event, *words[:count])
                 state = interrupts.call_back(lambda: resolve(query))

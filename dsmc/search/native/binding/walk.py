@@ -93,6 +93,11 @@ class Walk(Resource):
         if handle:
             self._c.dsmc_walk_close(handle)
 
+    @property
+    def observer_calls(self) -> int:
+        """How often C has had to ask a history observer so far."""
+        return self._observers.calls.total()
+
     def advance(self, seconds: float, milestone: int) -> bool:
         """Run a time slice, which also ends at `milestone` steps; return whether all runs are done."""
         self._c.dsmc_walk_milestone(self._handle, milestone)

@@ -2,7 +2,7 @@
 
 Example: a shop may bid any of a billion prices, but no bid is ever accepted. The reference engine cannot try
 them all. So the state becomes the only initial one of a system, and a symbolic search without reductions
-shows that the condition is unreachable there.
+shows that the condition is unreachable there. The length of a long wait is such a choice too.
 """
 
 from __future__ import annotations
@@ -21,6 +21,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.names import own
 from dsmc.ir.types import Value
+from dsmc.reduce.delays.step import add_long_delays
 from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
 from dsmc.search.symbolic.space import SymbolicSpace
@@ -33,7 +34,8 @@ _REACHED = 0
 
 def is_out_of_reach(machine: PythonMachine, values: Mapping[str, Value], goal: x.Expr) -> bool:
     """Return True only if no run of a machine leads from the state with some values to a condition."""
-    concrete = machine.for_system(_start_at(machine.system, values, goal))
+    system = _start_at(machine.system, values, goal)
+    concrete = machine.for_system(add_long_delays(system) or system)
     numbers = frozenset(range(len(concrete.system.properties)))
     sought = Goal(frozenset({_REACHED}), untraced=numbers)
     space = SymbolicSpace(concrete, sought, (), time.perf_counter())
