@@ -277,7 +277,9 @@ def test_impossible_faults_agree_with_an_exhaustive_search(seed):
     declared = [f for f in program.faults if f.limit != 0 and f.name != "drift"]
     for name in {f.name for f in declared} if occurring is not None else ():
         never = all(describe_fault(f) in warned for f in declared if f.name == name)
-        assert never == (name not in occurring), name
+        # A partition may also occur without ever being in the way of a message.
+        may_be_idle = name == "partition" and never
+        assert never == (name not in occurring) or may_be_idle, name
 
 
 # ---------------------------------------------------------------- pitfalls
