@@ -120,7 +120,7 @@ class CaseFound(Frozen):
 
 
 class Bounded(Frozen):
-    """No run decides the property within some scopes, such as "without faults"."""
+    """No run decides the property within some scopes, such as "within 12 steps"."""
 
     scopes: tuple[str, ...]
 
@@ -199,7 +199,7 @@ def _choose(earlier: Entry, later: Entry) -> Entry:
 
 
 def _join_undecided(earlier: Open | Bounded, later: Open | Bounded) -> Open | Bounded:
-    """Merge two undecided entries. Keep the latest reason, and the latest scopes such as "without faults"."""
+    """Merge two undecided entries. Keep the latest reason, and the latest scopes such as "within 12 steps"."""
     with_reason = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
     chosen = next(with_reason, later)
     return replace(chosen, scopes=later.scopes or earlier.scopes)

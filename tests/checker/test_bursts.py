@@ -103,8 +103,8 @@ def test_a_smaller_instance_ends_with_the_check(monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.SMALLER, first=1e4)
     text = """const N = 9
     role A[N] { var x: map<0..3, 0..9>; action count(i in 0..3) when x[i] < 9 { x[i] += 1 } }
-    invariant small { A.1.x[0] + A.2.x[1] < 12 }
-    invariant bounded { sum(a.x[i] for a in A for i in 0..3) < 999 }"""
+    invariant small { A.1.x[0] + A.2.x[1] < 6 }
+    invariant bounded { sum(a.x[0] + a.x[1] + a.x[2] + a.x[3] for a in A) < 999 }"""
     report = check_design(load_text(text), OPTIONS)
     assert report.result("small").word == "violated"
     (instance,) = (entry for entry in report.attempts if entry.reason == "smaller")

@@ -22,7 +22,7 @@ from dsmc.reduce.interface import Reduced, uses_switch
 
 #: No further analysis pays for a search with fewer states.
 REANALYSIS_STATES = 50_000
-#: The analysis of absent messages restarts the search, so saturation and the first hunts come before it.
+#: The analysis of absent messages restarts the search, so saturation comes before it.
 LEFTOVERS_STATES = 150_000
 #: The expected work of a search for which the solver's analysis pays, and a repeated analysis.
 _SOLVING_PAYS = 12.0
