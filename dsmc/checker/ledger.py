@@ -199,7 +199,7 @@ def _choose(earlier: Entry, later: Entry) -> Entry:
 
 
 def _join_undecided(earlier: Open | Bounded, later: Open | Bounded) -> Open | Bounded:
-    """Merge two undecided entries. Keep the latest reason, and the latest scopes such as "within 12 steps"."""
+    """Merge two undecided entries. Keep the latest reason, and the latest scopes."""
     with_reason = (entry for entry in (later, earlier) if isinstance(entry, Open) and entry.note)
     chosen = next(with_reason, later)
     return replace(chosen, scopes=later.scopes or earlier.scopes)

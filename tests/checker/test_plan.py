@@ -109,8 +109,8 @@ def test_a_large_search_restarts_only_if_the_solver_has_made_it_smaller(switch, 
         (part.add(record(switch), replace(NOTHING, variables="ab"[:left]), **hints),)
     )
     attempt = follow_log(QUERY, TOO_LARGE, PreparedSystems((part,)))
-    assert not pause(attempt, SearchSnapshot(400_000, 2.0, 1.0), None)
-    abandons = pause(attempt, SearchSnapshot(500_000, 2.0, 1.0), lambda _: answer)
+    assert not pause(attempt, SearchSnapshot(400_000, 2.0, 0.5, 0.5), None)
+    abandons = pause(attempt, SearchSnapshot(500_000, 2.0, 1.0, 1.0), lambda _: answer)
     assert abandons == (bool(hints) or left == 1)
 
 
@@ -133,7 +133,7 @@ def test_a_long_search_restarts_only_if_its_steps_can_be_sorted(switch):
     def abandons(work):
         return pause(
             attempt,
-            SearchSnapshot(10**5, 1.0, work),
+            SearchSnapshot(10**5, 1.0, work, work),
             lambda request: requests.append(request) or answer,
         )
 
@@ -160,14 +160,16 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     plan.send(TOO_LARGE)
     attempt = plan.send(PreparedSystems((part,)))
 
-    def abandons(states, growth):
+    def abandons(states, growth, work):
         return pause(
             attempt,
-            SearchSnapshot(states, growth, 1.0),
+            SearchSnapshot(states, growth, work, work),
             lambda _: PreparedSystems((part.add(record("saturation")),)),
         )
 
-    assert [abandons(10**4, 2), abandons(10**6, 0.9), abandons(10**6, 2)] == [False, False, True]
+    assert not abandons(10**4, 2, 0.25)
+    assert not abandons(10**6, 0.9, 0.5)
+    assert abandons(10**6, 2, 1.0)
     assert plan.send(searched(Cause.ABANDONED)).reason is Reason.SATURATION
     if is_proved:
         with pytest.raises(StopIteration) as end:
@@ -176,7 +178,7 @@ def test_a_saturated_search_proves_or_is_given_up(proof, is_proved):
     else:
         again = plan.send(proof)
         assert (again.properties, again.part.applied) == ({0, 1}, part.applied)
-        assert not pause(again, SearchSnapshot(10**6, 2, 9.0), None)  # no analysis is repeated
+        assert not pause(again, SearchSnapshot(10**6, 2, 9.0, 9.0), None)  # no analysis is repeated
 
 
 def test_an_interrupted_preparation_keeps_earlier_results():
@@ -200,7 +202,7 @@ def test_a_hunt_ends_the_check_if_the_other_properties_are_proved(proven, stoppe
     plan = plan_searches(replace(QUERY, policy=replace(QUERY.policy, hunts=True)))
     *_, attempt = map(plan.send, (None, TOO_LARGE, STATIC))
     hunted = searched(Cause.ABANDONED, {0: RUN})
-    assert not pause(attempt, SearchSnapshot(1, 1.0, 20.0), lambda _: hunted)
+    assert not pause(attempt, SearchSnapshot(1, 1.0, 20.0, 20.0), lambda _: hunted)
     with pytest.raises(StopIteration) as end:
         plan.send(searched(Cause.ABANDONED, proven=proven))
     assert end.value.value.ledger.runs == {0: RUN}
@@ -212,7 +214,7 @@ def test_only_the_last_search_proves_anything():
     *_, attempt = map(plan.send, (None, TOO_LARGE, replace(STATIC, is_partial=True)))
     assert pause(
         attempt,
-        SearchSnapshot(10**5, 1.0, 40.0),
+        SearchSnapshot(10**5, 1.0, 40.0, 40.0),
         lambda _: PreparedSystems((PART.add(record("rounds")),)),
     )
     assert plan.send(searched(Cause.ABANDONED, proven={0})).properties == {0, 1}

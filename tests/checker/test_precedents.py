@@ -2,11 +2,12 @@
 
 import pytest
 
-from dsmc import Options, Reductions
+from dsmc import Limits, Options, Reductions
 from dsmc.checker.api import program_of
 from dsmc.checker.explanations.smaller.trial import Precedent, Trial
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import variants
+from dsmc.checker.run.context import RunState
 from dsmc.checker.verdicts import Evidence
 from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Overrides
@@ -29,7 +30,9 @@ OPTIONS = Options(threads=1, reductions=Reductions(after=3))
 
 
 def check_instance(text, constants, precedent=None, work=1e6):
-    trial = Trial(load_text(text), Overrides(constants), OPTIONS, None, precedent or Precedent())
+    trial = Trial(
+        load_text(text), Overrides(constants), OPTIONS, RunState(Limits()), precedent or Precedent()
+    )
     found, size = trial.run(work)
     searches = [(entry.variant, entry.reason) for entry in size.attempts if entry.statistics]
     return trial.precedent, {r.name: r.word for r in found.results}, searches, size
@@ -66,7 +69,7 @@ def test_a_shortcut_that_is_stopped_keeps_its_verdicts_and_says_why(monkeypatch)
         trial._runner.abandon()
         return replay(evidence, number)
 
-    trial = Trial(load_text(text), Overrides(("N=3",)), OPTIONS, None, precedent)
+    trial = Trial(load_text(text), Overrides(("N=3",)), OPTIONS, RunState(Limits()), precedent)
     monkeypatch.setattr(Evidence, "find_trace", stop_after_first_run)
     found, _ = trial.run(1e6)
     assert [result.name for result in found.violations] == ["zero"]

@@ -12,6 +12,7 @@ _THRESHOLDS = {
         "strategies.side_checks._STUCK_START": 0,
         "strategies.side_checks._LONG_WORK": 0,
     },
+    SideWorkKind.HUNTS: {"plan.hunts._LONG_WORK": 0},
     SideWorkKind.PROOF: {"plan.side_work.HOPELESS": ((0, 0),)},
     SideWorkKind.ZONES: {"plan.zones._is_fragmented": lambda _: True},
     SideWorkKind.WIDE_HUNTS: {"plan.hunts._SLOW_WORK": 0},
@@ -20,12 +21,13 @@ _THRESHOLDS = {
 
 
 def edit_share(monkeypatch, kind, **fields):
-    """Replace fields in a row of the table."""
+    """Replace fields in a row of the table. A proof still waits under `--first`."""
     list_shares = schedule.list_shares
 
     def list_edited(**named):
         shares = list_shares(**named)
-        return shares | {kind: shares[kind]._replace(**fields)}
+        is_held_back = kind is SideWorkKind.PROOF and named["is_urgent"]
+        return shares if is_held_back else shares | {kind: shares[kind]._replace(**fields)}
 
     monkeypatch.setattr(schedule, "list_shares", list_edited)
 
@@ -51,7 +53,7 @@ def check_instances_early(monkeypatch, **fields):
 
 def hasten_hunts(monkeypatch, fraction=1, first=0.01, shorten=schedule.SHORTEN_WORK):
     """Give hunts a `fraction` of the search's work in each pause, from the `first` work on."""
-    edit_share(
+    run_at_once(
         monkeypatch, SideWorkKind.HUNTS, start=first / fraction, first=first, fraction=fraction
     )
     monkeypatch.setattr(schedule, "LEAST_TURN", first)

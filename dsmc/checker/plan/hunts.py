@@ -17,6 +17,8 @@ from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.plan.side_work import PausedSearch, TurnFindings
 from dsmc.engine.doubts import DoubtKind
 
+#: A hunt compiles its system anew, which pays only beside a search that promises this much work.
+_LONG_WORK = 16.0
 #: A symbolic search is slow after this much work, or if it takes the solver this much for each state.
 _SLOW_WORK = 4.0
 _SLOW_STATE = 0.02
@@ -34,10 +36,12 @@ class BugHunter:
         self._seeds = itertools.count()
 
     def applies(self, paused: PausedSearch) -> bool:
-        """Return whether hunts are allowed, and a property is open."""
+        """Return whether hunts are allowed, and a property is open that the search will not decide soon."""
         config = self._query.config
         may_hunt = self._query.policy.hunts and config.engine != "python" and not config.depth_first
-        return may_hunt and bool(self._list_targets(paused))
+        targets = self._list_targets(paused)
+        is_long = paused.is_hopeless or paused.progress.forecast(paused.work) >= _LONG_WORK
+        return may_hunt and bool(targets) and (is_long or self._query.question.is_ended_by(targets))
 
     def run(self, paused: PausedSearch, work: float) -> Steps[TurnFindings]:
         """Hunt. After an alarm or a defect, leave the rest to the retry loop."""

@@ -18,7 +18,7 @@ from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import QueryContext, RunState
-from dsmc.checker.run.hunts import LONG_RUNS_SEED
+from dsmc.checker.run.hunts import UNREDUCED_SEED
 from dsmc.checker.run.searching import Searcher
 from dsmc.checker.subject import Subject
 from dsmc.engine.outcome import Run
@@ -46,7 +46,7 @@ class Bursts:
         self._runner = runner
         self._options = options
         self._due_at = 0.0 if any_violation_fails else _START
-        self._seeds = itertools.count(LONG_RUNS_SEED)
+        self._seeds = itertools.count(UNREDUCED_SEED)
 
     @property
     def is_due(self) -> bool:

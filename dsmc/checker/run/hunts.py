@@ -21,10 +21,10 @@ from dsmc.search.api import walk
 from dsmc.search.goal import Goal
 from dsmc.search.result import SearchResult, Unfinished
 
-#: The length of a random run. Every third hunt takes longer ones, in proportion to its number.
-_RUN_LENGTH = 100
-#: The number of the first such hunt. Its runs leave time for the many steps of an unreduced system.
-LONG_RUNS_SEED = 2
+#: The length of the random runs, by the hunt's seed. Some bugs need very long runs, but most do not.
+_RUN_LENGTHS = (100, 600, 300)
+#: The first seed whose runs leave time for the many steps of an unreduced system, and are still readable.
+UNREDUCED_SEED = 2
 #: Work is counted in steps, so only this ends a hunt in a slice that has none.
 _MOST_RUNS = 2_000_000
 
@@ -56,7 +56,7 @@ def run_randomly(
 
     kinds = [action.origin.kind for action in machine.system.actions]
     faults = kinds.index(Kind.FAULT) if Kind.FAULT in kinds else None
-    depth = _RUN_LENGTH * (seed + 1 if seed % 3 == LONG_RUNS_SEED else 1)
+    depth = _RUN_LENGTHS[seed % len(_RUN_LENGTHS)]
     plan = Plan(_MOST_RUNS, depth, seed, "swarm", limits.seconds, postpone_from=faults)
     runs = _walk_with_leaps(machine, goal, plan, stop_at_goal)
 
