@@ -37,6 +37,14 @@ def generate_traced(system: System, layout: Layout, pool: Pool) -> str:
     return _module(steps, steps.initial(), steps.told())
 
 
+def generate_alternatives(system: System, layout: Layout, pool: Pool) -> str:
+    """Return the source of a traced module that reports its choices, and goes on after a range error."""
+    from dsmc.backends.python.alternatives import AlternativeSteps  # only the explorer needs it
+
+    steps = AlternativeSteps(system, layout, pool, traced=True)
+    return _module(steps, steps.initial(), steps.told())
+
+
 def generate_owing(system: System, layout: Layout, pool: Pool) -> str:
     """The source of the module whose steps say what is owed by them."""
     steps = Steps(system, layout, pool, traced=False)

@@ -8,6 +8,7 @@ without choices is written as it stands.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import partial
 
 from dsmc.backends.assertions import is_initial_check
 from dsmc.backends.flows import is_flow
@@ -22,6 +23,7 @@ from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.access import reads_state
 from dsmc.ir.simplify import certain
+from dsmc.ir.system import Param
 
 #: Continuations of at most so many statements are written twice rather than called.
 _SMALL = 2
@@ -217,6 +219,10 @@ class Statements(Assignments):
 
         super().write_choice(head, count_and_go_on)
 
+    def write_alternative(self, choice: Param | s.Pick | None, rest: Then) -> None:
+        """Write what follows one value of a choice, or with None one branch. See `alternatives.py`."""
+        rest()
+
     def _count_choices(self, count: int) -> None:
         if self._traced:
             self.line(f"tried[0] += {count}")
@@ -277,7 +283,8 @@ class Statements(Assignments):
                     self.inside(f"if {test}:", lambda: self._way(then))
 
         self._remember()
-        self.write_choice(f"for {local} in {choices(self.e, pick)}:", chosen)
+        head = f"for {local} in {choices(self.e, pick)}:"
+        self.write_choice(head, partial(self.write_alternative, pick, chosen))
         self._forget()
 
     def _choose(self, branches: tuple[s.Block, ...], then: Then) -> None:
@@ -285,7 +292,8 @@ class Statements(Assignments):
         self._remember()
         self._count_choices(len(branches))
         for branch in branches:
-            self._way(lambda branch=branch: self.block(branch, then))  # type: ignore[misc]
+            rest = partial(self.block, branch, then)
+            self._way(partial(self.write_alternative, None, rest))
         self._forget()
 
     def _remember(self) -> None:

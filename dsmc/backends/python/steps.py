@@ -30,6 +30,8 @@ from dsmc.ir.width import chooses_widely, is_wide_domain, list_choices, summaris
 class Steps:
     """Writes what makes states; with `traced`, what happens on the way is told."""
 
+    statements_type = Statements
+
     def __init__(self, system: System, layout: Layout, pool: Pool, *, traced: bool) -> None:
         self._system = system
         self._layout = layout
@@ -48,7 +50,7 @@ class Steps:
     def _statements(self, body: s.Block) -> Statements:
         logs = any(isinstance(st, s.Assert) or is_flow(st) for st in s.walk(body))
         e = self.expressions()
-        return Statements(
+        return self.statements_type(
             e, self._layout, self._assertions, self._find_shared, traced=self._traced, logs=logs
         )
 
@@ -238,7 +240,8 @@ class Steps:
             with w.e.knowing(param.where):
                 w.inside(f"if {test}:", lambda: self._each(w, params, done + 1, then))
 
-        w.write_choice(f"for {w.e.local(param.name)} in {items}:", chosen)
+        head = f"for {w.e.local(param.name)} in {items}:"
+        w.write_choice(head, partial(w.write_alternative, param, chosen))
 
     def _taken(self, w: Statements, action: Action, end: Then) -> None:
         """One step, its parameters chosen."""
