@@ -68,13 +68,16 @@ def build_verdict_document(
         notes += basis.list_settings()
 
     def export(trace: Trace) -> str:
-        from dsmc.traces.scenarios.export import export_scenario
+        from dsmc.traces.scenarios.export import export_scenario, reproduces
 
         foreign = [result for unmet in report.surprises for result in unmet.counterexamples]
-        foreign += [result for result in report.results if result.reading]
         if any(result.shown is trace for result in foreign):
-            return ""  # the model lacks the faults of this run, or does not state its guarantee
-        return export_scenario(job, trace, PurePath(report.system.file).name)
+            return ""  # the model lacks the faults of this run
+        scenario = export_scenario(job, trace, PurePath(report.system.file).name)
+        is_of_reading = any(result.reading and result.shown is trace for result in report.results)
+        if is_of_reading and not reproduces(job, scenario):
+            return ""  # some readings are checked with other faults
+        return scenario
 
     is_judged = job.expectations or any(unmet.describe_acceptance() for unmet in report.surprises)
     summary = summarise_expectations(report.surprises) if is_judged else Cell("")
