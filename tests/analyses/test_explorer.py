@@ -2,9 +2,11 @@
 
 import pytest
 
+from dsmc.analyses.explorer.paths import encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
-from dsmc.checker.api import load
+from dsmc.base.interpreter import raised_limits
+from dsmc.checker.api import check, load
 from dsmc.cli.viewer.workspace import Workspace
 from dsmc.frontend.project import Overrides
 
@@ -31,7 +33,7 @@ def explore(spec):
 
 
 def walk(session, *titles, start=0):
-    path = [str(start)]
+    path = session.select_start(str(start + 1))["path"]
     for title in titles:
         enabled = session.list_choices(path)["enabled"]
         path.append(next(step["key"] for step in enabled if step["title"].startswith(title)))
@@ -39,7 +41,8 @@ def walk(session, *titles, start=0):
 
 
 def test_the_false_conjunct_is_named(explore):
-    close, wait = explore(COUNTER).list_choices(["1"])["disabled"]
+    session = explore(COUNTER)
+    close, wait = session.list_choices(walk(session, start=1))["disabled"]
     assert [(c["text"], c["value"]) for c in close["conjuncts"]] == [
         ("open", True),
         ("n == 2", False),
@@ -62,7 +65,7 @@ def test_a_synchronous_send_is_not_taken_for_the_steps_receipt(explore):
 
 def test_a_process_is_listed_only_where_it_waits(explore):
     session = explore(WORKER)
-    assert session.list_choices(["0"])["disabled"] == []
+    assert session.list_choices([])["disabled"] == []
     (waiting,) = session.list_choices(walk(session, "for"))["disabled"]
     assert [c["text"] for c in waiting["conjuncts"]] == ["go"]
     assert session.list_choices(walk(session, "for", "allow", "here", "go"))["disabled"] == []
@@ -92,9 +95,93 @@ def test_a_path_survives_an_edit_as_far_as_it_is_enabled(explore):
     assert [step["title"] for step in edited.view(path)["steps"]] == ["start", "add", "add"]
 
 
-@pytest.mark.parametrize("keys", [[], ["-1"], ["x", "y"], ["0", ""], ["9" * 5000]])
-def test_a_malformed_path_gives_an_initial_state(explore, keys):
-    assert len(explore(COUNTER).view(keys)["steps"]) == 1
+@pytest.mark.parametrize(
+    "keys",
+    [
+        ["0"],
+        [None],
+        [{"digest": 1}],
+        [{"values": [["n"]]}],
+        [{}, {}],
+        [{}, {"ticks": "9" * 5000}],
+        [{}, {"digest": "x", "values": [["n", "[" * 5000]]}],
+    ],
+)
+def test_a_malformed_path_gives_an_initial_state_and_no_other_answer(explore, keys):
+    session = explore(COUNTER)
+    view = session.view(keys)
+    assert len(view["steps"]) == 1
+    assert "no longer matches" in view["notice"]
+    assert session.evaluate(keys, "n").keys() == {"error"}
+
+
+@pytest.mark.parametrize(
+    ("edited", "value"),
+    [
+        ("pick v in 0..3; n := v", "2"),
+        ("pick v in 1..2; n := v + 1", "3"),
+        ("pick v in {1, 3}; n := v", None),
+        ("pick v in 1..3 where v == 1; n := v + 1", None),
+    ],
+)
+def test_an_edit_never_replaces_a_picked_value(explore, edited, value):
+    text = "var n: 0..3 = 0\naction go { pick v in 1..3; n := v }"
+    _, second, _ = explore(text).list_choices([])["enabled"]
+    session = explore(text.replace("pick v in 1..3; n := v", edited))
+    assert session.evaluate([{}, second["key"]], "n").get("value") == value
+
+
+def test_an_initial_state_that_an_edit_makes_ambiguous_is_not_guessed(explore):
+    path = walk(explore(COUNTER), "add", start=1)
+    assert explore(f"{COUNTER}var more: bool = true").view(path)["notice"] == ""
+    assert "initial state" in explore(f"{COUNTER}var more: bool in bool").view(path)["notice"]
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "pick k in 0..2; n := 2 div k",
+        "pick k in 0..2 where 2 div k > 0; n := k",
+        "either { n -= 1 } or { n := 1 } or { n := 2 }",
+        "either { while true { skip } } or { n := 1 } or { n := 2 }",
+    ],
+)
+def test_a_range_error_ends_only_its_own_alternative(explore, code):
+    session = explore(f"var n: 0..2 = 0\naction go {{ {code} }}\ntransition p {{ n < 2 }}")
+    paths = [[{}, row["key"]] for row in session.list_choices([])["enabled"]]
+    found = {
+        session.evaluate(path, "n")["value"]: session.list_choices(path)["violated"]
+        for path in paths
+    }
+    assert found == {"0": ["no_range_error"], "1": [], "2": ["p"]}
+
+
+def test_an_endless_loop_with_choices_is_one_failing_step(explore):
+    session = explore("var n: bool\naction go { while true { either { n := true } or { skip } } }")
+    with raised_limits():
+        (row,) = session.list_choices([])["enabled"]
+    assert "the loop repeated" in row["effects"][0]
+
+
+def test_two_quorums_of_one_message_have_different_rows(explore):
+    session = explore("""message M
+        role A[2] { start { send M to B } }
+        role B {
+          var n: 0..2 = 0
+          on 2 of M when n == 0 { n := 1 }
+          on all of M from A when n == 1 { n := 2 }
+        }""")
+    names = [entry["name"] for entry in session.view([])["entries"] if entry["lane"] == 2]
+    assert names == ["n", "M collected", "M collected (2)"]
+
+
+def test_a_counterexample_with_a_long_wait_is_followed_to_its_end(spec):
+    text = """role A { var late: bool = false; process { sleep 1_000_000; late := true } }
+        invariant p { not A.1.late }"""
+    (job,) = load(spec(text))
+    path = encode_path(check(job).result("p").trace.execution)
+    assert any("ticks" in key for key in path)
+    assert Session(job).list_choices(path)["violated"] == ["p"]
 
 
 def test_expressions(explore):
@@ -127,7 +214,7 @@ def test_imports_are_watched_even_before_they_exist(spec):
         assert workspace.poll() == version
         spec(text, "part.dsm")
         assert workspace.poll() != version
-        assert workspace.describe("")["starts"] == starts
+        assert workspace.open_session("").locate_start([])["count"] == starts
 
 
 LOCKS = "var m: mutex\nrole P[2] { process { lock m { skip } } }"
@@ -157,7 +244,7 @@ def test_implicit_conditions_are_explained(explore, text, path, title, reason):
 
 
 def test_locals_within_a_step_are_not_shown_as_state(explore):
-    entries = explore(TIMED).view(["0"])["entries"]
+    entries = explore(TIMED).view([])["entries"]
     assert {entry["name"] for entry in entries if entry["lane"] == 0} == {"t", "paused"}
 
 
@@ -177,7 +264,7 @@ def test_a_stopped_process_needs_no_message(explore):
     session = explore(ECHO)
     (row,) = session.list_choices(walk(session, "receive", "got"))["disabled"]
     assert (row["lane"], row["conjuncts"][0]["text"]) == (1, "has stopped")
-    waiting = explore(ECHO.replace("send Ping to Server.1", "skip")).list_choices(["0"])
+    waiting = explore(ECHO.replace("send Ping to Server.1", "skip")).list_choices([])
     (row,) = waiting["disabled"]
     assert (row["lane"], row["conjuncts"][0]["text"]) == (1, "needs a matching message")
 
@@ -209,7 +296,7 @@ role Ship {
 
 
 def test_disabled_steps_hide_the_code_of_components(explore):
-    disabled = explore(COMPONENTS).list_choices(["0"])["disabled"]
+    disabled = explore(COMPONENTS).list_choices([])["disabled"]
     assert {row["title"]: [part["text"] for part in row["conjuncts"]] for row in disabled} == {
         "Ship on ask.Call": ["needs a matching message"],
         "parcels.deliver(v)": ["waits for parcels"],
@@ -226,7 +313,7 @@ def test_simulate_names_steps_as_the_spec_does(spec, run_dsmc):
 
 def test_the_branch_that_is_not_taken_quotes_its_condition(explore):
     session = explore("role A { var n: 0..1 = 0; process { if n == 0 { n := 1 } } }")
-    (row,) = session.list_choices(["0"])["disabled"]
+    (row,) = session.list_choices([])["disabled"]
     assert [(c["text"], c["value"]) for c in row["conjuncts"]] == [("not (n == 0)", False)]
 
 

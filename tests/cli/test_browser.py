@@ -232,6 +232,54 @@ def test_the_shown_picture_is_saved_as_svg_and_png(page, show, tmp_path):
     assert struct.unpack(">II", png[16:24]) == (2 * int(size["width"]), 2 * int(size["height"]))
 
 
+def test_a_followed_message_fades_nothing_in_a_saved_picture(page, show):
+    show("check", COMMIT, *RESTART)
+    press(page, "a Home j ]", "3 of 8")
+    expect(page.locator("#diagram .following")).to_have_count(1)
+    assert b"opacity" not in save(page, "#save-svg")[1]
+
+
+def read_scale(page):
+    return page.locator(".lane-names").evaluate("e => e.getScreenCTM().a")
+
+
+def test_a_diagram_that_is_too_wide_to_read_opens_brief_and_can_be_zoomed(page, show, signup):
+    page.set_viewport_size({"width": 500, "height": 800})
+    show("check", signup, "-m", "bug")
+    expect(page.locator("#brief")).to_have_attribute("aria-pressed", "true")
+    page.click("#normal")
+    assert 0.69 < read_scale(page) < 0.9
+    expect(page).to_have_url(re.compile("steps=normal"))
+    page.reload()
+    expect(page.locator("#normal")).to_have_attribute("aria-pressed", "true")
+    page.keyboard.press("z")
+    assert read_scale(page) == pytest.approx(1, abs=0.01)
+
+
+def test_the_state_has_no_bookkeeping_of_transactions(page, show, spec):
+    text = """import "std/database.dsm"
+    enum Work { pay }
+    history s: saga<Work>
+    use db: Database<0..0, bool>
+    role A {
+      var done: bool = false
+      process { db.begin(); db.write(0, true); s.begin; s.step(pay); s.end; db.commit(); done := true }
+    }
+    guarantee all_or_compensated(s)
+    invariant p { not A.1.done }"""
+    show("check", spec(text))
+    assert set(read_cards(page)["A"]) == {"done", "main"}
+
+
+def test_the_keys_scroll_the_results_without_a_click(page, show, spec):
+    models = "".join(f"model m{n} {{}}\n" for n in range(24))
+    show("test", spec(f"var n: 0..1\naction flip {{ n := 1 - n }}\n{models}"))
+    last = page.locator("#results > details").last
+    expect(last).not_to_be_in_viewport()
+    page.keyboard.press("End")
+    expect(last).to_be_in_viewport()
+
+
 @pytest.mark.parametrize("width", [1440, 800])
 def test_the_results_keep_their_place(page, show, spec, width):
     models = "".join(f"model m{n} {{ expect small violated }}\n" for n in range(24))
@@ -364,7 +412,7 @@ def test_explorer(page, spec):
         spec(text.replace("votes += p", "vots += p"))
         expect(page.locator("#errors")).to_contain_text("did you mean `votes`")
         spec(text.replace("when not decided {", "when not decided and votes != {} {"))
-        expect(page.locator("#notice")).to_contain_text("Step 7 of this path is no longer enabled")
+        expect(page.locator("#notice")).to_contain_text("Step 7 of this path no longer matches")
         expect(page.locator("#errors")).to_be_hidden()
         page.click("#show-disabled")
         expect(page.locator("#choice-list")).to_contain_text("✗ votes != {}")
@@ -438,7 +486,7 @@ def test_the_server_answers_only_its_own_page():
     with run_explorer(COMMIT) as url:
         address = urlsplit(url)
         origin = f"http://{address.netloc}"
-        body = json.dumps({"model": "", "path": "", "text": ""})
+        body = json.dumps({"model": "", "path": [], "text": ""})
 
         def status(path, body=None, **headers):
             with closing(HTTPConnection(address.netloc)) as connection:

@@ -23,7 +23,7 @@ def request(address, path, *, body=None):
 
 
 def test_nothing_is_answered_without_the_secret(spec):
-    body = json.dumps({"model": "", "path": "", "text": ""})
+    body = json.dumps({"model": "", "path": [], "text": ""})
     with run_explorer(spec(SPEC)) as url:
         address = urlsplit(url)
         assert request(address, address.path) == (200, None)

@@ -227,10 +227,13 @@ def test_the_explorer_follows_a_counterexample(spec):
     invariant i {{ not (x mod 1111 == 17 and x > 2000 and y == 7 * x) }}"""
     job = load(spec(text))[0]
     session, path = Session(job), encode_path(check(job).result("i").trace.execution)
-    assert session.describe()["sampled"]
+    assert session.list_choices(path[:1])["fields"] == ["m"]
     assert session.view(path)["path"] == path
     choices = session.list_choices(path)
     assert choices["violated"] == ["i"]
     assert [step["title"] for step in choices["disabled"]] == ["add"]
     assert not session.list_choices(path[:1])["disabled"]
-    assert session.evaluate(["99~0.99999999999~7.1~x"], "x")["value"] == "1000000000"
+    for value in ("99999999999", "[1]", "x", "1.5"):  # `x` cannot have these
+        assert session.view([path[0] | {"digest": "0", "values": [["x", value]]}])["notice"]
+    assert session.select_start("1")["path"] == session.view([])["path"]
+    assert not session.find_start({"x": "TOP + 1"}).get("path")

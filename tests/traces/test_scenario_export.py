@@ -100,7 +100,7 @@ def test_an_edited_scenario_is_not_overwritten(run, spec, tmp_path):
 )
 def test_every_fault_has_a_line(spec, fault):
     (job,) = load(spec(PINGS), Overrides((), f"{fault} at most 1"))
-    session, path, choose = Session(job), ["0"], random.Random(1).choice
+    session, path, choose = Session(job), [{}], random.Random(1).choice
     for number in range(9):
         enabled = session.list_choices(path)["enabled"]
         wanted = [

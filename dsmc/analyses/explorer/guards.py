@@ -253,8 +253,9 @@ def _is_enabled(action: Action, names: Names, enabled: set[_Arguments]) -> bool:
     }
     if len(given) == len(action.params):
         return tuple(given.values()) in enabled
+    complete = (arguments for arguments in enabled if len(arguments) == len(action.params))
     return any(
-        all(arguments[index] == value for index, value in given.items()) for arguments in enabled
+        all(arguments[index] == value for index, value in given.items()) for arguments in complete
     )
 
 

@@ -109,20 +109,27 @@ class _App:
         with suppress(ValueError, RecursionError, ClientDisconnect):
             body = await request.json()
         match body:
-            case {"model": str(model), "path": str(path), "text": str(text)}:
-                keys = path.split("_")
+            case {"model": str(model), "path": list(keys), "text": str(text), **others}:
+                values = others.get("values", {})
             case _:
                 return PlainTextResponse("expected JSON with model, path and text", 400)
+        if not (isinstance(values, dict) and all(isinstance(v, str) for v in values.values())):
+            return PlainTextResponse("expected a text for each of the values", 400)
 
         workspace = self._workspace
+        open_session = partial(workspace.open_session, model)
         method = request.path_params["method"]
         methods: dict[str, Callable[[], Data]] = {
             "version": lambda: {"version": workspace.poll()},
             "describe": lambda: workspace.describe(model),
-            "view": lambda: workspace.open_session(model).view(keys),
-            "choices": lambda: workspace.open_session(model).list_choices(keys),
-            "evaluate": lambda: workspace.open_session(model).evaluate(keys, text),
-            "scenario": lambda: workspace.open_session(model).export(keys),
+            "view": lambda: open_session().view(keys),
+            "locate-start": lambda: open_session().locate_start(keys),
+            "select-start": lambda: open_session().select_start(text),
+            "find-start": lambda: open_session().find_start(values),
+            "choices": lambda: open_session().list_choices(keys),
+            "find-steps": lambda: open_session().find_steps(keys, values),
+            "evaluate": lambda: open_session().evaluate(keys, text),
+            "scenario": lambda: open_session().export(keys),
         }
         async with self._lock:
             if method == "check":

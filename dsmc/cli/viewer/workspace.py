@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from pathlib import Path
 
-from dsmc.analyses.explorer.paths import describe_path, encode_path
+from dsmc.analyses.explorer.paths import encode_path
 from dsmc.analyses.explorer.session import Session
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
@@ -99,7 +99,7 @@ def check_model(file: Path, model: str, overrides: Overrides, seconds: float) ->
 
 def _view_with_path(trace: Trace) -> Data:
     assert trace.execution is not None
-    return view_trace(trace) | describe_path(encode_path(trace.execution))
+    return view_trace(trace) | {"path": encode_path(trace.execution)}
 
 
 def _read(path: Path) -> bytes | None:

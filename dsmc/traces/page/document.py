@@ -90,7 +90,7 @@ def render_page(
         "place",
         "viewer",
         "results",
-        "explorer" if live else "report",
+        *(("server", "choices", "explorer") if live else ("report",)),
     )
     script = "\n".join(_read_asset(f"{name}.js") for name in names)
     digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()

@@ -40,6 +40,8 @@ def name_variable(variable: Variable) -> str | None:
         return "failure detector has stabilised"
     if purpose is Purpose.STATUS:
         return _FLAGS.get(variable.subject, name)
+    if purpose is Purpose.AUXILIARY and variable.storage is Storage.CONTROL:
+        return None  # such as the open transaction of each thread
     is_shown = variable.owner or purpose is Purpose.SIGNATURES
     is_bookkeeping = not is_shown or purpose in (Purpose.SCRATCH, Purpose.LOCK)
     return None if is_bookkeeping else name.replace(".", " ")

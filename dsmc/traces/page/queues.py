@@ -23,9 +23,21 @@ _NOTHING = [Element("nothing")]
 
 
 def holds_items(variable: Variable) -> bool:
-    """Return whether a variable has the items of a queue or a topic."""
-    name = names.drop_instance(names.written(variable.name), names.written(variable.subject))
-    return variable.is_in_component and _CONTENTS.get(variable.span.source.name) == name
+    """Return whether a variable has the items of a queue or a topic, or copies of them."""
+    contents = _CONTENTS.get(variable.span.source.name)
+    return _name_in_component(variable) == contents or holds_copies(variable)
+
+
+def holds_copies(variable: Variable) -> bool:
+    """Return whether a variable has the duplicates that have yet to arrive in a queue."""
+    is_of_queue = variable.span.source.name == QUEUE.source_name
+    return is_of_queue and _name_in_component(variable) == "delayed"
+
+
+def _name_in_component(variable: Variable) -> str:
+    if not variable.is_in_component:
+        return ""
+    return names.drop_instance(names.written(variable.name), names.written(variable.subject))
 
 
 def list_contents(variable: Variable, value: Value) -> Iterator[tuple[str, list[Element]]]:
@@ -39,7 +51,17 @@ def list_contents(variable: Variable, value: Value) -> Iterator[tuple[str, list[
     else:
         assert isinstance(of, t.Seq)
         assert isinstance(of.of, t.Record)
-        yield from _list_queue(dict(of.of.fields), value)
+        list_rows = _list_copies if holds_copies(variable) else _list_queue
+        yield from list_rows(dict(of.of.fields), value)
+
+
+def _list_copies(fields: dict[str, Type], records: Value) -> Iterator[tuple[str, list[Element]]]:
+    """Yield the row with the duplicates that are delayed."""
+    copies = []
+    for _case, *values in records:
+        parts = dict(zip(fields, values, strict=True))
+        copies += [Element(shown(fields["item"], parts["item"]))] * parts["count"]
+    yield "delayed copies", copies or _NOTHING
 
 
 def _list_queue(fields: dict[str, Type], entries: Value) -> Iterator[tuple[str, list[Element]]]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from pathlib import PurePath
@@ -19,7 +20,7 @@ from dsmc.traces.formats import Detail
 from dsmc.traces.page.differences import Element, find_difference, join_elements
 from dsmc.traces.page.document import Data
 from dsmc.traces.page.names import name_shared_budget, name_variable
-from dsmc.traces.page.queues import holds_items, list_contents
+from dsmc.traces.page.queues import holds_copies, holds_items, list_contents
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.threads import count_threads, name_thread
@@ -50,11 +51,8 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
     short = build_story(trace) if with_story else None
     assert trace.execution is not None
     system = trace.execution.system
-    variables = {}
-    for variable in system.variables:
-        if not variable.shown_at and (name := name_variable(variable)):
-            variables[variable] = name_shared_budget(system, variable) or name
-    queues = list(filter(holds_items, system.variables))
+    variables = _name_variables(system)
+    queues = _select_queues(system, trace.states)
     declared = (v.span for v in variables if v.span.source.name and not v.is_in_component)
     spans = [next(declared, NOWHERE), *map(where, trace.execution.steps)]
     steps = [
@@ -91,6 +89,44 @@ def view_trace(trace: TraceData, *, with_story: bool = True) -> Data:
         "operations": operations,
         "sources": sources,
     }
+
+
+def show_rows(system: System, state: Values) -> dict[str, str]:
+    """Return the rows of the state panel for the variables of a state, each named with its card."""
+    nodes = [show(role, node) for role in system.roles for node in range(role.size)]
+    queues = list(filter(holds_items, system.variables))
+    entries = [*_list_entries(_name_variables(system), state), *_list_queues(queues, state)]
+    rows = {}
+    for entry, content in entries:
+        card = entry["group"] if entry["lane"] is None else nodes[entry["lane"]]
+        rows[f"{card} {entry['name']}"] = join_elements(content)
+    return rows
+
+
+def _name_variables(system: System) -> dict[Variable, str]:
+    """Return the variables that have rows of their own, with their names there.
+
+    Two handlers may collect one kind of message, so a name that a role already has gets a number.
+    """
+    variables = {}
+    uses = Counter[object]()
+    for variable in system.variables:
+        if not variable.shown_at and (name := name_variable(variable)):
+            if variable.owner:
+                uses[variable.owner, name] += 1
+                if (count := uses[variable.owner, name]) > 1:
+                    name = f"{name} ({count})"
+            variables[variable] = name_shared_budget(system, variable) or name
+    return variables
+
+
+def _select_queues(system: System, states: Sequence[Values]) -> list[Variable]:
+    """Return the variables whose items get rows. Those that most runs never use get one only if needed."""
+    return [
+        variable
+        for variable in filter(holds_items, system.variables)
+        if not holds_copies(variable) or any(state[variable.name] for state in states)
+    ]
 
 
 def _view_changes(previous: Sequence[_Content], current: Sequence[_Content]) -> Data:

@@ -2,8 +2,8 @@
 
 /** Below this scale the text is hard to read, so a diagram shrinks further only to keep its lanes in view. */
 const LEGIBLE_SCALE = 0.8;
-/** Lanes that do not fit even at this scale scroll. */
-const MIN_SCALE = 0.5;
+/** Below this scale the text cannot be read, so lanes that do not fit at it scroll. */
+const MIN_SCALE = 0.7;
 /** The least width in pixels of the text beside the lanes, and of the panels beside the diagram. */
 const TEXT_WIDTH = 240;
 const PANELS_WIDTH = 340;
@@ -64,7 +64,7 @@ class Diagram {
   show() {
     const container = $("#diagram");
     const { scrollLeft, scrollTop } = container;
-    const style = `max-width: ${this.width}px; min-width: ${this.computeMinWidth()}`;
+    const style = `--full-width: ${this.width}px; max-width: var(--full-width); min-width: ${this.computeMinWidth()}`;
     this.placePanels();
     fill(container, html("div", { style }, this.renderLaneNames(), this.picture));
     container.scrollTo(scrollLeft, scrollTop);
@@ -75,6 +75,12 @@ class Diagram {
     const lanesWidth = this.drawing.right || this.width;
     const fitting = `(100cqw - ${TEXT_WIDTH}px) * ${this.width / lanesWidth}`;
     return `clamp(${this.width * MIN_SCALE}px, ${fitting}, ${this.width * LEGIBLE_SCALE}px)`;
+  }
+
+  /** Returns whether all lanes are in view, once the diagram is shown. */
+  fitsLanes() {
+    const lanesWidth = this.drawing.right || this.width;
+    return lanesWidth * MIN_SCALE <= $("#diagram").clientWidth;
   }
 
   /** Renders a copy of the tops of the lanes, which stays in view while the diagram scrolls. */

@@ -37,7 +37,7 @@ const parseSvg = (markup) => new DOMParser().parseFromString(markup, "image/svg+
 const encodeSvg = (markup) => `data:image/svg+xml,${encodeURIComponent(markup)}`;
 
 /** Shows a text in one of the bars below the header. An empty text hides the bar. */
-function setMessage(selector, text) {
+function setMessage(selector, text = "") {
   fill($(selector), text);
   $(selector).hidden = !text;
 }
@@ -75,12 +75,30 @@ async function copyText(button, text) {
   }
 }
 
-/** Returns the parameters after the `#` of the page's URL, such as `{ trace: "0", step: "4" }`. */
-const readAddress = () => Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+/** Returns the parameters after the `#` of a URL, by default the page's, such as `{ trace: "0", step: "4" }`. */
+const readAddress = (hash = location.hash) => Object.fromEntries(new URLSearchParams(hash.slice(1)));
 
 function makeAddress(parameters) {
   const present = Object.entries(parameters).filter(([, value]) => value != null && value !== "");
   return `#${new URLSearchParams(present)}`;
+}
+
+/** Returns what `store` has kept for this page in the browser's tab, or null. */
+function loadStored(name) {
+  try {
+    return JSON.parse(sessionStorage.getItem(`dsmc ${name} ${location.pathname}`));
+  } catch {
+    return null; // a sandboxed page has no storage
+  }
+}
+
+/** Keeps a value across reloads. */
+function store(name, value) {
+  try {
+    sessionStorage.setItem(`dsmc ${name} ${location.pathname}`, JSON.stringify(value));
+  } catch {
+    // The value then lasts only until a reload.
+  }
 }
 
 /** Binds keys to actions. They apply while the viewer is in use and the reader is not typing. */

@@ -1,20 +1,20 @@
 // The entry point of `dsmc explore`. The address holds the model and the path, so every position has a link.
-// A path is a list of keys: one for the initial state, and one for each step (see analyses/explorer/paths.py).
+// A path is a list of keys: one for the initial state, and one for each step (see analyses/explorer/keys.py).
 
 const POLL_MS = 400;
-const CHOICE_PAGE = 100;
-/** The keys from 1 to this digit take the first choices. */
-const LAST_SHORTCUT = 9;
 
 const viewer = new Viewer(() => enqueue(inspectStep));
+const choiceList = new ChoiceList(viewer, {
+  onTake: (path) => enqueue(() => changePath(path)),
+  onValues: (values) => enqueue(() => findSteps(values)),
+});
 /** For each change of the path, the address `before` it, and the `model` and the path `after` it. */
-const changes = [];
-const watches = new Set();
+const changes = loadStored("changes") ?? [];
+const watches = new Set(loadStored("watches"));
 let version; // of the files on the server
 let spec; // the description of the model; null while it has errors
 let results; // of the check; null while it runs
-let choices; // at the path `choices.path`
-let showsDisabled = false;
+let shownPath = []; // the one that the address leads to, even while the results hide it
 let queue = Promise.resolve();
 
 /** Runs tasks one at a time, so that a late response cannot overwrite a newer one. */
@@ -23,38 +23,47 @@ function enqueue(task) {
   return queue;
 }
 
-/** Asks the server about the current model. The answer has `errors` if the request failed there. */
-async function request(method, { path = "", text = "" } = {}) {
+/** Asks the server about the current model. See `askServer`. */
+async function request(method, parameters = {}) {
   const model = readAddress().model ?? spec?.model ?? "";
   try {
-    const response = await fetch(`api/${method}`, { method: "POST", body: JSON.stringify({ model, path, text }) });
-    return await response.json();
-  } catch {
-    version = null; // so that everything is loaded again when the server is back
-    throw new Error("The server does not answer. Is dsmc explore still running?");
+    return await askServer(method, { model, ...parameters });
+  } catch (error) {
+    if (error instanceof ConnectionError) version = null; // so that everything is loaded again when it is back
+    throw error;
   }
 }
 
-async function requestOrThrow(method, values) {
-  const data = await request(method, values);
+async function requestOrThrow(method, parameters) {
+  const data = await request(method, parameters);
   if (data.errors) throw new Error(data.errors);
   return data;
 }
 
-const encodePath = (keys) => keys.join("_");
-const decodePath = (path) => path?.split("_") ?? [];
-const currentPath = () => encodePath(viewer.view.path.slice(0, viewer.step + 1));
+const isSamePath = (one, other) => JSON.stringify(one) === JSON.stringify(other);
+const currentPath = () => viewer.view.path.slice(0, viewer.step + 1);
+
+/** Returns the path in an address. One that is damaged has a key that matches nothing. */
+function readPath({ path = "[]" }) {
+  try {
+    const keys = JSON.parse(path);
+    return Array.isArray(keys) ? keys : [null];
+  } catch {
+    return [null];
+  }
+}
 
 /** Returns the address of a trace of the check, given its number. */
 function linkTo(trace) {
   const view = results.views[trace];
-  return makeAddress({ model: spec.model, property: view.name, path: encodePath(view.path) });
+  return makeAddress({ model: spec.model, property: view.name, path: JSON.stringify(view.path) });
 }
 
 /** Returns the number of the trace of the check that an address names, or -1. */
-function findTrace({ property, path }) {
+function findTrace(address) {
   if (!results) return -1;
-  return results.views.findIndex((view) => view.name === property && encodePath(view.path) === path);
+  const path = readPath(address);
+  return results.views.findIndex((view) => view.name === address.property && isSamePath(view.path, path));
 }
 
 /** Reloads the model if a file has changed, and asks for the results until the check has ended. */
@@ -88,18 +97,18 @@ function describeFailedCheck(errors) {
 
 /** Loads the model that the address names. If the spec has errors, the last view stays on the page, greyed out. */
 async function loadModel() {
-  spec = results = choices = null;
+  spec = results = null;
+  choiceList.clear();
   fill($("#tabs"));
-  $("#viewer").inert = $("#results").inert = true;
+  const needSpec = [$("#viewer"), $("#results"), $("#starts"), $("#start-values")];
+  for (const element of needSpec) element.inert = true;
   spec = await requestOrThrow("describe");
-  $("#viewer").inert = $("#results").inert = false;
+  for (const element of needSpec) element.inert = false;
   fill($("#title"), spec.title);
   fill($("#models"), spec.models.map((name) => html("option", {}, name)));
   $("#models").value = spec.model;
   $("#models").hidden = !spec.model;
-  $("#starts").hidden = spec.starts === 1;
-  $("#start").max = spec.starts;
-  fill($("#starts span"), `of ${spec.starts}`);
+  showValueFields($("#start-values"), spec.start_fields, "The initial states are a sample. Find one with");
 }
 
 function showTabs() {
@@ -123,13 +132,14 @@ async function route() {
   if (!isLoaded) await loadModel();
 
   const traceOfCheck = results?.views[findTrace(address)];
-  const view = traceOfCheck ?? (await requestOrThrow("view", { path: address.path }));
+  const view = traceOfCheck ?? (await requestOrThrow("view", { path: readPath(address) }));
+  const start = await requestOrThrow("locate-start", { path: view.path.slice(0, 1) });
   if (location.hash !== hash) return route(); // the reader has moved on while the server answered
 
-  // After an edit of the spec, the server may be able to replay only the start of the path.
-  const isCut = view.path.length < decodePath(address.path).length;
-  const notice = `Step ${view.path.length} of this path is no longer enabled, so the path ends before it.`;
-  setMessage("#notice", isCut ? notice : "");
+  shownPath = view.path;
+  showStart(start);
+  // The address keeps the whole of a path that an edit has cut, so undoing the edit brings it back.
+  setMessage("#notice", view.notice);
   setMessage("#errors", "");
   showTabs();
   nameTab(address.results ? "Results" : view.name, spec.title);
@@ -138,9 +148,16 @@ async function route() {
   else replaceResults(sentence("Checking…", "muted"));
 }
 
+function showStart({ number, count }) {
+  $("#starts").hidden = count === 1;
+  $("#start").max = count;
+  $("#start").value = number ?? "";
+  fill($("#starts span"), `of ${count}`);
+}
+
 function showPath(view, address) {
-  $("#start").value = view.start + 1;
-  choices = null;
+  choiceList.clear();
+  $("#export").hidden = view.scenario === ""; // no scenario of the model has this run
   viewer.show(view, spec.sources, { ...address, model: spec.model });
   updateUndo();
 }
@@ -151,110 +168,69 @@ async function visit(hash) {
   await inspectStep();
 }
 
-const addressOf = (path) => makeAddress({ model: spec.model, path, hide: viewer.describePosition().hide });
+function addressOf(path) {
+  viewer.saveAddress();
+  return makeAddress({ model: spec.model, path: JSON.stringify(path), hide: readAddress().hide });
+}
 
-/** Goes to the end of a path. If that is not the one that is shown, Undo can return. */
-async function changePath(path) {
-  const before = viewer.hash;
-  const shownPath = encodePath(viewer.view.path);
-  await visit(addressOf(path));
-  const after = encodePath(viewer.view.path);
-  if (after !== shownPath) changes.push({ before, model: spec.model, after });
-  updateUndo();
+/** Goes to an address. If that has another path than the one that is shown, Undo can return. */
+async function changeAddress(hash) {
+  viewer.saveAddress();
+  const before = makeAddress({ ...readAddress(), model: spec.model, results: null });
+  const pathBefore = shownPath;
+  await visit(hash);
+  if (!isSamePath(shownPath, pathBefore)) changes.push({ before, model: spec.model, after: shownPath });
+  store("changes", changes);
+  if (!$("#viewer").hidden) updateUndo();
+}
+
+const changePath = (path) => changeAddress(addressOf(path));
+
+/** Starts over in the initial state that the server finds for a request, or says why there is none. */
+async function changeStart(method, parameters) {
+  const { path, error } = await requestOrThrow(method, parameters);
+  if (error) setMessage("#notice", markCode(error));
+  else await changePath(path);
 }
 
 /** Returns the index of the last change that has led to the shown path, or -1. A link may lead there too. */
 function findLastChange() {
-  const shownPath = encodePath(viewer.view.path);
-  return changes.findLastIndex(({ model, after }) => model === spec.model && after === shownPath);
+  return changes.findLastIndex(({ model, after }) => model === spec.model && isSamePath(after, shownPath));
 }
 
 function updateUndo() {
-  $("#undo").disabled = viewer.view.path.length === 1 && findLastChange() < 0;
+  $("#undo").disabled = shownPath.length === 1 && findLastChange() < 0;
 }
 
 /** Restores the path that the shown one has replaced. If there is none, removes its last step. */
 function undo() {
   if ($("#undo").disabled) return;
   const index = findLastChange();
-  if (index < 0) return visit(addressOf(encodePath(viewer.view.path.slice(0, -1))));
+  if (index < 0) return visit(addressOf(shownPath.slice(0, -1)));
   const [{ before }] = changes.splice(index);
+  store("changes", changes);
   return visit(before);
 }
 
 /** Loads the choices and the values of the watched expressions, after the selected step. */
 async function inspectStep() {
+  if (!spec || $("#viewer").hidden) return;
   const path = currentPath();
-  if (!spec || choices?.path === path) return;
-  choices = { ...(await requestOrThrow("choices", { path })), path };
-  showChoices();
+  if (isSamePath(choiceList.path, path)) return;
+  choiceList.show(path, await requestOrThrow("choices", { path }));
   await showWatches();
 }
 
-/** Returns the choices that contain every word in the search box. */
-function filterChoices(list) {
-  const words = $("#choice-filter").value.toLowerCase().split(/\s+/);
-  return list.filter(({ lane, title, fault, effects = [] }) => {
-    const text = [viewer.view.lanes[lane], title, fault ? "fault" : "", ...effects].join(" ").toLowerCase();
-    return words.every((word) => text.includes(word));
-  });
-}
-
-/** Renders one condition of a guard, with the reasons for its value. The value may be unknown. */
-function renderConjunct({ text, value, why }) {
-  let condition;
-  if (value == null) condition = html("code", { class: "muted" }, "? ", text);
-  else if (value) condition = html("code", { class: "true" }, "✓ ", text);
-  else condition = html("code", { class: "fault" }, "✗ ", text);
-  return html("div", {}, condition, why.map((line) => sentence(line, "why")));
-}
-
-function renderDisabledChoice(choice) {
-  return html("div", { class: "item", onmousemove: () => showSource(viewer.sources, choice.source) },
-    renderStepTitle(viewer.view, choice),
-    html("div", {}, choice.conjuncts.map(renderConjunct)));
-}
-
-function renderEnabledChoice(choice, index) {
-  const title = renderStepTitle(viewer.view, choice);
-  const isNext = choice.key === viewer.view.path[viewer.step + 1];
-  if (isNext) title.append(" ", html("mark", {}, "next in this path"));
-
-  const path = encodePath([choices.path, choice.key]);
-  const attributes = {
-    class: "item",
-    onmousemove: () => showSource(viewer.sources, choice.source),
-    onclick: () => enqueue(() => changePath(path)),
-  };
-  const shortcut = index < LAST_SHORTCUT ? index + 1 : null;
-  const effects = html("div", { class: "effects" }, choice.effects.join(" · "));
-  return html("button", attributes, html("kbd", {}, shortcut), title, effects);
-}
-
-/** Lists the enabled or the disabled steps, at most `limit` of them. */
-function showChoices(limit = CHOICE_PAGE) {
-  if (!choices) return;
-  const { enabled, disabled, violated } = choices;
-  configure($("#show-enabled"), { "aria-pressed": !showsDisabled }, `Enabled (${enabled.length})`);
-  configure($("#show-disabled"), { "aria-pressed": showsDisabled }, `Disabled (${disabled.length})`);
-  fill($("#violations"), violated.map((name) => badge({ text: `${name} is violated here`, status: "violated" })));
-
-  const matching = filterChoices(showsDisabled ? disabled : enabled);
-  const items = matching.slice(0, limit).map(showsDisabled ? renderDisabledChoice : renderEnabledChoice);
-  if (matching.length === 0) items.push(sentence("No steps.", "muted empty"));
-  if (matching.length > limit) {
-    const label = `Show more (${matching.length - limit} left)`;
-    items.push(html("button", { class: "more", onclick: () => showChoices(limit * 4) }, label));
-  }
-  if (spec.sampled && !showsDisabled) items.push(sentence("Wide ranges show only a sample of their values.", "muted"));
-  fill($("#choice-list"), items);
+/** Lists the enabled steps that take the values which are typed for wide choices. */
+async function findSteps(values) {
+  const { path } = choiceList;
+  if (path) choiceList.showFound(await requestOrThrow("find-steps", { path, values }));
 }
 
 /** Takes the enabled step at an index of the list, if there is one. */
 async function takeChoice(index) {
-  if (showsDisabled || !choices) return;
-  const choice = filterChoices(choices.enabled)[index];
-  if (choice) await changePath(encodePath([choices.path, choice.key]));
+  const path = choiceList.extendPath(index);
+  if (path) await changePath(path);
 }
 
 /** Evaluates the watched expressions after the selected step, and lists them, the newest first. */
@@ -265,6 +241,7 @@ async function showWatches() {
     if (answer.errors) watches.delete(text); // it hit a limit, and would do so again at every step
     items.push(renderWatch(text, answer));
   }
+  store("watches", [...watches]);
   fill($("#watches .scroll"), items);
 }
 
@@ -285,21 +262,32 @@ function renderWatch(text, { value, why = [], error, errors }) {
 /** Offers the path as a scenario. A trace of the check comes with its own. */
 async function exportScenario() {
   const { view } = viewer;
-  if (view.scenario) showScenario(view);
-  else showScenario(await requestOrThrow("scenario", { path: encodePath(view.path) }));
+  const answer = view.scenario ? view : await requestOrThrow("scenario", { path: view.path });
+  if (answer.error) setMessage("#notice", answer.error);
+  else showScenario(answer);
 }
 
-for (const button of [$("#show-enabled"), $("#show-disabled")]) {
-  button.onclick = () => {
-    showsDisabled = button.id === "show-disabled";
-    showChoices();
-  };
+/** Opens a trace of the check as a change of the path, so that Undo returns to the reader's own. */
+function followLink(event) {
+  const link = event.target.closest("a[href^='#']");
+  const opensElsewhere = event.ctrlKey || event.metaKey || event.shiftKey;
+  if (!link || opensElsewhere) return;
+  const { hash } = link;
+  const address = readAddress(hash);
+  if (address.results || findTrace(address) < 0) return;
+  event.preventDefault();
+  enqueue(() => changeAddress(hash));
 }
-$("#choice-filter").oninput = () => showChoices();
-$("#choice-list").onmouseleave = () => showSource(viewer.sources, viewer.view.steps[viewer.step].source);
+
+addEventListener("click", followLink);
 $("#undo").onclick = () => enqueue(undo);
-$("#reset").onclick = () => enqueue(() => changePath(viewer.view.path[0]));
-$("#start").onchange = ({ target }) => enqueue(() => changePath(String(target.value - 1)));
+$("#reset").onclick = () => enqueue(() => changePath(shownPath.slice(0, 1)));
+$("#start").onchange = ({ target: { value } }) => enqueue(() => changeStart("select-start", { text: value }));
+$("#start-values").onsubmit = (event) => {
+  event.preventDefault();
+  const values = readValueFields(event.target);
+  enqueue(() => changeStart("find-start", { values }));
+};
 $("#models").onchange = ({ target }) => (location.hash = makeAddress({ model: target.value }));
 $("#export").onclick = () => enqueue(exportScenario);
 $("#watches form").onsubmit = (event) => {

@@ -1,19 +1,9 @@
 // Keeps the reader's place in the results: what they have folded or unfolded, and how far they have scrolled.
 // It is stored for the browser's tab, so that it survives a reload as well as a visit to a trace.
 
-const PLACE_KEY = `dsmc ${location.pathname}`;
-
 /** `folds` says whether a part is open, for those that differ from how they first appear. */
-const place = loadPlace() ?? { folds: {}, inner: 0, outer: 0 };
+const place = loadStored("place") ?? { folds: {}, inner: 0, outer: 0 };
 let isPlaceShown = false;
-
-function loadPlace() {
-  try {
-    return JSON.parse(sessionStorage.getItem(PLACE_KEY));
-  } catch {
-    return null; // a sandboxed page has no storage
-  }
-}
 
 /** Renders a part that can be folded. It is open as the reader left the one with this key, or else if `isOpen`. */
 function renderFold(key, { isOpen }, ...children) {
@@ -32,11 +22,7 @@ function leavePlace() {
   // A wide window scrolls the results, and a narrow one the whole page.
   place.inner = $("#results").scrollTop;
   place.outer = scrollY;
-  try {
-    sessionStorage.setItem(PLACE_KEY, JSON.stringify(place));
-  } catch {
-    // The place then lasts only until a reload.
-  }
+  store("place", place);
 }
 
 /** Scrolls the results that have just been rendered to the place, once their pictures have a height. */

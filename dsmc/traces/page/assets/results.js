@@ -4,6 +4,7 @@
 const MAX_TABS = 8;
 /** With more sections than this, those that are as expected start folded. */
 const MAX_OPEN_SECTIONS = 3;
+const SCROLLING_KEYS = ["ArrowUp", "ArrowDown", "PageUp", "PageDown", "Home", "End"];
 const SYMBOLS = { holds: "✓ ", violated: "✗ ", unknown: "? " };
 
 function badge({ text, status, expected, qualified }, href, isCurrent) {
@@ -31,6 +32,13 @@ function showResults({ failures, sections, views }, linkTo) {
     expected.map((section) => renderSection(section, linkTo, { isOpen: hasRoomForAll })));
   returnToPlace();
 }
+
+/** A browser's keys scroll the element that has the focus, so the results take it when one is pressed. */
+addEventListener("keydown", ({ key, target }) => {
+  if ($("#results").hidden || target.closest("#results, dialog, input, select")) return;
+  const scrolls = SCROLLING_KEYS.includes(key) || (key === " " && !target.matches("button"));
+  if (scrolls) $("#results").focus({ preventScroll: true });
+});
 
 function replaceResults(...children) {
   fill($("#results"), children);

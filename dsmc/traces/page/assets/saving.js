@@ -3,6 +3,7 @@
 /** A PNG has this many pixels for each of the SVG, unless that exceeds what browsers let a canvas have. */
 const PNG_SCALE = 2;
 const MAX_CANVAS_SIDE = 16384;
+const FADED_OPACITY = 0.15;
 
 function download(name, blob) {
   const href = URL.createObjectURL(blob);
@@ -10,13 +11,12 @@ function download(name, blob) {
   setTimeout(() => URL.revokeObjectURL(href), 60_000); // by then the browser has read it
 }
 
-/** Returns the shown diagram with its heading. Hidden lanes stay faded, and the cursor is left out. */
+/** Returns the shown diagram with its heading. Hidden lanes stay faded, but the cursor and what is followed do not show. */
 function composePicture({ drawing, picture }) {
   const body = parseSvg(drawing.markup);
   const shownGroups = picture.querySelectorAll(":scope > g[class]");
   body.querySelectorAll(":scope > g[class]").forEach((group, index) => {
-    const { opacity } = getComputedStyle(shownGroups[index]);
-    if (opacity !== "1") group.setAttribute("opacity", opacity);
+    if (shownGroups[index].matches(".faded")) group.setAttribute("opacity", FADED_OPACITY);
   });
 
   const framed = parseSvg(drawing.frame);

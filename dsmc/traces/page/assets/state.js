@@ -5,8 +5,9 @@
 const MIN_CARD = 20;
 const WIDE_CARD = 34;
 const CARD_PADDING = 6;
-/** A wide card with at most this many rows has its title beside them. */
+/** A wide card with at most this many rows has its title beside them, if their names leave room for it. */
 const STRIP_ROWS = 3;
+const STRIP_NAME = 10;
 const PANEL_HEADING_PX = 34;
 
 /** Returns the full state after each step. A step lists only what it changes. */
@@ -120,7 +121,7 @@ class StatePanel {
 
     const width = this.measureCard(entries);
     const isWide = width > WIDE_CARD;
-    const isStrip = isWide && entries.length <= STRIP_ROWS;
+    const isStrip = isWide && entries.length <= STRIP_ROWS && entries.every(({ name }) => name.length <= STRIP_NAME);
     const attributes = {
       class: classes("card", key === step.lane && "acting", isStrip && "wide"),
       style: isWide ? "--width: 100%" : `--width: ${width}ch`,

@@ -6,10 +6,10 @@ const ADDRESS_INTERVAL_MS = 350;
 const DETAILS = ["brief", "normal", "full"];
 const DEFAULT_DETAIL = document.body.dataset.detail;
 
-/** Returns the level of detail that an address asks for. There, the full level is `steps=all`. */
+/** Returns the level of detail that an address asks for, or null. There, the full level is `steps=all`. */
 function readDetail({ steps }) {
   if (steps === "all") return "full";
-  return DETAILS.includes(steps) ? steps : DEFAULT_DETAIL;
+  return DETAILS.includes(steps) ? steps : null;
 }
 
 function showHeader({ headline, anomaly, good, reasons, details = [], advice = [], doc }) {
@@ -40,6 +40,7 @@ class Viewer {
     $("#slider").oninput = (event) => this.goTo(Number(event.target.value));
     $("#link").onclick = (event) => copyText(event.target, new URL(this.hash, location.href).href);
     for (const format of ["svg", "png"]) $(`#save-${format}`).onclick = () => savePicture(this, format);
+    $("#zoom").onclick = () => this.toggleZoom();
     $("#show-help").onclick = () => $("#help").showModal();
     for (const detail of DETAILS) $(`#${detail}`).onclick = () => this.showDiagram(detail);
     for (const heading of document.querySelectorAll("aside h2")) {
@@ -59,6 +60,7 @@ class Viewer {
       End: () => this.goTo(this.lastStep),
       a: () => this.toggleDetail("full"),
       b: () => this.toggleDetail("brief"),
+      z: () => this.toggleZoom(),
       f: () => this.goToFault(),
       "[": () => this.goAlongMessage({ from: "ended", to: "sent" }),
       "]": () => this.goAlongMessage({ from: "sent", to: "ended" }),
@@ -87,7 +89,17 @@ class Viewer {
     $("#slider").max = this.lastStep;
     $("#detail").hidden = !view.story;
     showHeader(view);
-    this.showDiagram(readDetail(address));
+    this.showDefaultDiagram();
+    const requestedDetail = readDetail(address);
+    if (requestedDetail) this.showDiagram(requestedDetail);
+  }
+
+  /** Shows the diagram that the command has asked for, or the brief one if the normal one is too wide to read. */
+  showDefaultDiagram() {
+    this.showDiagram(DEFAULT_DETAIL);
+    if (this.detail === "normal" && !this.diagram.fitsLanes()) this.showDiagram("brief");
+    this.defaultDetail = this.detail;
+    this.saveAddressSoon();
   }
 
   /** Shows the diagram at a level of detail. Some views have only the full one. */
@@ -102,6 +114,12 @@ class Viewer {
 
   toggleDetail(detail) {
     this.showDiagram(this.detail === detail ? "normal" : detail);
+  }
+
+  toggleZoom() {
+    const isZoomed = $("#diagram").classList.toggle("zoomed");
+    $("#zoom").setAttribute("aria-pressed", isZoomed);
+    this.diagram.scrollTo(this.step);
   }
 
   /** Hides exactly these lanes. */
@@ -172,10 +190,9 @@ class Viewer {
 
   /** Returns the parameters of the address that lead back to what is shown now. */
   describePosition() {
-    const hasDefaultDetail = !this.view.story || this.detail === DEFAULT_DETAIL;
     const detailName = this.detail === "full" ? "all" : this.detail;
     return {
-      steps: hasDefaultDetail ? null : detailName,
+      steps: this.detail === this.defaultDetail ? null : detailName,
       step: this.step,
       hide: [...this.hiddenLanes].join("-"),
       message: this.followed?.number,
