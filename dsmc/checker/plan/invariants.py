@@ -25,11 +25,11 @@ class InvariantFinder:
 
     def applies(self, paused: PausedSearch) -> bool:
         """Return whether a proof is untried, and the search will hardly decide the open properties."""
-        part = paused.attempt.part
-        if part and part.system.observers:
-            return False  # only a search can judge full histories
         undecided = self._undecided - paused.decided - self._query.question.probes
-        return self._may_try and bool(undecided) and paused.is_hopeless
+        if not (self._may_try and undecided and paused.is_hopeless):
+            return False
+        part = paused.attempt.part
+        return not (part and part.system.observers)  # only a search can judge full histories
 
     def run(self, paused: PausedSearch, work: float) -> Steps[TurnFindings]:
         """Try to learn an inductive invariant that implies the open properties, and return the proofs."""
