@@ -18,7 +18,6 @@ from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import QueryContext, RunState
-from dsmc.checker.run.hunts import UNREDUCED_SEED
 from dsmc.checker.run.searching import Searcher
 from dsmc.checker.subject import Subject
 from dsmc.engine.outcome import Run
@@ -31,6 +30,8 @@ _SHARE = 1 / 32
 _LEAST_WORK = 0.4
 #: Only a burst that may end the check comes before it has done this much work.
 _START = 8.0
+#: The steps of a run. An unreduced system needs many, and few runs that are too short reach a bug.
+_RUN_LENGTH = 300
 #: Random runs decide none of these. Range errors are left to the searches, since they qualify their proofs.
 _UNSOUGHT = (y.Temporal, y.NoError, *y.APART)
 
@@ -46,7 +47,7 @@ class Bursts:
         self._runner = runner
         self._options = options
         self._due_at = 0.0 if any_violation_fails else _START
-        self._seeds = itertools.count(UNREDUCED_SEED)
+        self._seeds = itertools.count()
 
     @property
     def is_due(self) -> bool:
@@ -55,8 +56,8 @@ class Bursts:
         return countdown.work >= self._due_at and not countdown.has_begun
 
     @phase("hunting for bugs")
-    def take(self, target: Subject, decided: Container[str]) -> dict[int, Run]:
-        """Take a burst, and return the shortest run that it has found against each undecided property."""
+    def take(self, target: Subject, decided: Container[str]) -> tuple[int, Run] | None:
+        """Take a burst. Return the undecided property that it violates soonest, and the run, if any."""
         work_so_far = self._runner.countdown.work
         self._due_at = max(2 * work_so_far, _START)
         wanted = frozenset(
@@ -66,13 +67,36 @@ class Bursts:
         )
         wanted -= target.expected_lengths
         if not (wanted and self._can_walk(target.system)):
-            return {}
+            return None
 
+        work = max(_LEAST_WORK, _SHARE * work_so_far)
+        runs = self._walk(target, wanted, _RUN_LENGTH, work)
+        if not runs:
+            return None
+        number = min(sorted(runs), key=lambda number: runs[number].length)
+        run = runs[number]
+        # Minimising removes steps, but cannot find another way to the bug. Shorter runs often can.
+        shorter = self._walk(target, frozenset({number}), run.length - 1, work)
+        return number, shorter.get(number, run)
+
+    def _walk(
+        self, target: Subject, wanted: frozenset[int], length: int, work: float
+    ) -> dict[int, Run]:
+        """Take random runs of some `length` for some work, and return the shortest against each property."""
+        if length < 1:
+            return {}
+        error = target.machine.error
+        sought = wanted | {error}  # so that the runs go on after the first violation
         config = replace(self._options.config, engine="c", depth_first=True, checkpoint="")
-        query = Query(Question(wanted, target.machine.error), config, limits=self._options.limits)
-        deadline = Deadline(max(_LEAST_WORK, _SHARE * work_so_far))
-        seed = next(self._seeds)
-        attempt = Attempt(Reason.RANDOM, wanted, config, supervisors=(deadline,), seed=seed)
+        query = Query(Question(sought, error), config, limits=self._options.limits)
+        attempt = Attempt(
+            Reason.RANDOM,
+            sought,
+            config,
+            supervisors=(Deadline(work),),
+            seed=next(self._seeds),
+            run_length=length,
+        )
         found = Searcher(QueryContext(self._runner, target.machine, query)).explore(attempt)
         return found.ledger.select(wanted).runs
 

@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
 from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import is_witness
+from dsmc.checker.plan.requests import Attempt
 from dsmc.engine.outcome import Limits, Statistics
 from dsmc.engine.progress import Progress, Watcher, list_milestones
 from dsmc.engine.simulate import Plan, Simulated
@@ -23,8 +24,6 @@ from dsmc.search.result import SearchResult, Unfinished
 
 #: The length of the random runs, by the hunt's seed. Some bugs need very long runs, but most do not.
 _RUN_LENGTHS = (100, 600, 300)
-#: The first seed whose runs leave time for the many steps of an unreduced system, and are still readable.
-UNREDUCED_SEED = 2
 #: Work is counted in steps, so only this ends a hunt in a slice that has none.
 _MOST_RUNS = 2_000_000
 
@@ -43,7 +42,7 @@ def choose_hunted(part: Reduced) -> Reduced | None:
 
 
 def run_randomly(
-    machine: PythonMachine, goal: Goal, seed: int, limits: Limits, watch: Watcher
+    machine: PythonMachine, goal: Goal, attempt: Attempt, limits: Limits, watch: Watcher
 ) -> SearchResult:
     """Take random runs until they reach the goal, or the watcher or the time limit ends them."""
 
@@ -56,7 +55,8 @@ def run_randomly(
 
     kinds = [action.origin.kind for action in machine.system.actions]
     faults = kinds.index(Kind.FAULT) if Kind.FAULT in kinds else None
-    depth = _RUN_LENGTHS[seed % len(_RUN_LENGTHS)]
+    seed = attempt.seed
+    depth = attempt.run_length or _RUN_LENGTHS[seed % len(_RUN_LENGTHS)]
     plan = Plan(_MOST_RUNS, depth, seed, "swarm", limits.seconds, postpone_from=faults)
     runs = _walk_with_leaps(machine, goal, plan, stop_at_goal)
 

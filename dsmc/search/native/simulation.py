@@ -40,7 +40,7 @@ from dsmc.search.native.code import NativeCode
 _FIRST_SLICE = 0.02
 _SLICE = 0.1
 #: After this many seconds in TinyCC's code, the system compiler is started.
-_OPTIMISE_AFTER = 0.1
+_OPTIMISE_AFTER = 0.4
 
 
 def simulate(
