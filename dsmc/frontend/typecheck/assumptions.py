@@ -8,7 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import calls, constants, expressions, members, names
-from dsmc.frontend.typecheck.conversion import POISON, convert
+from dsmc.frontend.typecheck.conversion import POISON, as_only_node, convert
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -107,7 +107,7 @@ def suspects(scope: Scope, observer: x.Expr | None, call: ast.Call, env: Env) ->
     args = _check_arguments(scope, call, env, "suspects", ["node"])
     if not args or not members.may_read(scope, observer, word, env):
         return POISON
-    (node,) = args
+    node = as_only_node(args[0])
     if not isinstance(node.type, t.Role | t.NodeId):
         scope.problems.add(
             "D301", call.arguments[0].span, f"expected a node, found `{t.show(node.type)}`"
