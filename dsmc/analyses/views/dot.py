@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from dsmc.analyses.views.roles import TOP_LEVEL, Architecture, LinkKind
 from dsmc.base.escaping import escape_dot, escape_markup
 from dsmc.base.graphviz import choose_layout
+from dsmc.frontend.syntax.spans import find_declaration, join_lines
 from dsmc.ir import types as t
 from dsmc.ir.system import Variable
 
@@ -65,8 +66,11 @@ def render_roles(architecture: Architecture) -> str:
 
 
 def _describe_variable(variable: Variable) -> str:
+    """Return the declaration of a variable, with its type as the spec writes it."""
+    declaration = find_declaration(variable.span)
     _, value_type = t.parts(variable.type)
-    return f"{variable.storage.value} {variable.short_name}: {t.show(value_type)}"
+    type_text = join_lines(declaration.type.span) if declaration else t.show(value_type)
+    return f"{variable.storage.value} {variable.short_name}: {type_text}"
 
 
 def _render_box(title: str, lines: Iterable[str]) -> str:
