@@ -71,8 +71,10 @@ class Basis(Frozen):
     def list_settings(self) -> list[str]:
         """Return the lines of the configuration, and the names of the warnings that are printed elsewhere."""
         parts = self.configuration.describe()
-        if self.warnings:
-            parts["warnings"] = ", ".join(dict.fromkeys(map(name_warning, self.warnings)))
+        for level in ("error", "warning"):
+            names = [name_warning(found) for found in self.warnings if found.level == level]
+            if names:
+                parts[f"{level}s"] = ", ".join(dict.fromkeys(names))
         settings = (f"{name}: {text}" for name, text in parts.items())
         caveats = self.caveats
         return [line for text in settings if text not in caveats for line in _wrap(text)]

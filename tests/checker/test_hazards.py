@@ -84,8 +84,8 @@ def run(run_dsmc):
 def test_every_command_reports_a_timelock_and_an_impossible_fault(run, spec, command):
     text = LEASE + "faults { lose Ping at most 1 }\nmodel m { expect all hold }"
     output = run(command, spec(text), "one_leader")
-    assert "warning[D813]" in output
-    assert "warning[D816]" in output
+    assert "error[D813]" in output
+    assert "error[D816]" in output
 
 
 @pytest.mark.not_in_ci("cap", "mutate", "selfcheck")
@@ -99,7 +99,7 @@ def test_every_command_that_checks_liveness_reports_a_zeno_lasso(run, spec, comm
 
 
 def test_classify_reports_a_timelock(run, spec):
-    assert "warning[D813]" in run("classify", spec(LEASE + HISTORY), "")
+    assert "error[D813]" in run("classify", spec(LEASE + HISTORY), "")
 
 
 def test_a_cached_result_has_the_same_warnings(spec, tmp_path, monkeypatch):

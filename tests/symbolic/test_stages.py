@@ -182,7 +182,7 @@ def test_vacuity_unused_handlers_and_impossible_faults(run):
     output = run(text)
     assert "vacuously" in output
     assert "Client.Void" in output
-    assert "warning[D816]" in run(text + "faults { lose Void at most 1 }")
+    assert "error[D816]" in run(text + "faults { lose Void at most 1 }")
 
 
 def test_a_timelock_is_found_beside_a_wide_choice(run):
@@ -196,7 +196,7 @@ def test_a_timelock_is_found_beside_a_wide_choice(run):
         }
         invariant paid { A.1.cents >= 0 }"""
     )
-    assert "warning[D813]" in run(text)
+    assert "error[D813]" in run(text)
 
 
 def test_an_endless_run_is_found(run):

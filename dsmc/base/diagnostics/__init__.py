@@ -54,12 +54,15 @@ class Diagnostic(Frozen):
         """Whether it leaves the spec valid, so that a check can have verdicts."""
         return self.severity not in (Severity.ERROR, Severity.HEURISTIC)
 
+    @property
+    def level(self) -> str:
+        """What users see it as: `error` if it keeps a check from passing, and otherwise `warning`."""
+        return "warning" if self.severity is Severity.WARNING else "error"
+
     def __str__(self) -> str:
         place = f"{self.span}: " if self.span.source.name else ""
         help = f" ({self.help})" if self.help else ""
-        return (
-            f"{place}{'warning' if self.is_warning else 'error'}[{self.code}]: {self.message}{help}"
-        )
+        return f"{place}{self.level}[{self.code}]: {self.message}{help}"
 
     @property
     def order(self) -> tuple[str, int, int, str, str]:

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Iterable
 
 from dsmc.base.diagnostics import Diagnostic
+from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE, Span
 
@@ -18,15 +19,21 @@ _MAX_ERRORS = 20
 
 
 def render_all(diagnostics: Iterable[Diagnostic]) -> str:
-    """Return the warnings and each file's first errors, a blank line apart, and count the rest."""
+    """Return the warnings and each file's first errors, a blank line apart, and count the rest.
+
+    A help line that several of them share follows only the first.
+    """
     blocks = []
+    helps: set[str] = set()
     errors: Counter[str] = Counter()
     for diagnostic in diagnostics:
         file = diagnostic.span.source.name
         if not diagnostic.is_warning:
             errors[file] += 1
         if diagnostic.is_warning or errors[file] <= _MAX_ERRORS:
-            blocks.append(render(diagnostic))
+            is_repeated = diagnostic.help in helps
+            blocks.append(render(replace(diagnostic, help="") if is_repeated else diagnostic))
+            helps.add(diagnostic.help)
 
     for file, count in errors.items():
         if count > _MAX_ERRORS:
@@ -37,8 +44,7 @@ def render_all(diagnostics: Iterable[Diagnostic]) -> str:
 
 def render(diagnostic: Diagnostic) -> str:
     """One diagnostic as a block of lines, ended by a newline."""
-    word = "warning" if diagnostic.is_warning else "error"
-    lines = [f"{word}[{diagnostic.code}]: {diagnostic.message}"]
+    lines = [f"{diagnostic.level}[{diagnostic.code}]: {diagnostic.message}"]
     lines += render_excerpt(diagnostic.span, diagnostic.label)
     for note in diagnostic.notes:
         lines += render_excerpt(note.span, note.text)

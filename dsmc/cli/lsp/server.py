@@ -134,7 +134,7 @@ class Server(LanguageServer):
         return lsp.Diagnostic(
             to_range(self.workspace, diagnostic.span),
             "\n".join(lines),
-            lsp.DiagnosticSeverity["Warning" if diagnostic.is_warning else "Error"],
+            lsp.DiagnosticSeverity[diagnostic.level.capitalize()],
             code=diagnostic.code,
             source="dsmc",
             related_information=related if has_links else None,
