@@ -142,7 +142,7 @@ def test_a_proof_is_not_announced_as_a_verdict(run_dsmc, spec, monkeypatch):
     loop = "var last: 0..2 = 0\naction scan { for n in {1, 2} { last := n } }\n"
     result = run_dsmc("check", spec(loop + "invariant ascending { last != 1 }"))
     assert "error[D881]" in result.stderr
-    assert lines == ["ascending has no counterexample; its verdict follows"]
+    assert lines == []
     kept = [entry for fact in facts for entry in fact.get("verdicts", {}).values()]
     assert {entry["verdict"] for entry in kept} == {"unknown"}
 
