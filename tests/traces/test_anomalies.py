@@ -36,7 +36,7 @@ SENTENCES = {
     "broker/no_duplication": "Duplicate delivery: Consumer delivered 1 twice.",
     "broker/reliable": "Undelivered message: Consumer never delivers 2, which Producer sent.",
     "eager/atomic_commit_ac2": "Commit without unanimity: Shard.1 committed, although Shard.3 had not",
-    "eager/atomic_commit_ac5": "Blocked participant: Shard.1 never decides (AC5).",
+    "eager/atomic_commit_ac5": "Blocked participant: Shard.1 never decides.",
     "lww/convergent": "Divergence: in the end Editor.1 shows blue, but Editor.2 shows red.",
     "trip/all_or_compensated": "Duplicate compensation: Agent compensated step 2 twice.",
 }

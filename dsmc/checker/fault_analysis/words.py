@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from dsmc.backends.python.events import Stopped
 from dsmc.base.frozen import replace
@@ -23,7 +23,12 @@ from dsmc.ir.names import is_within
 from dsmc.ir.show import show
 from dsmc.ir.system import Kind
 from dsmc.traces.model import Trace
-from dsmc.traces.record.components import describe_operations, list_component_faults, list_failures
+from dsmc.traces.record.components import (
+    describe_operations,
+    is_failed_wait,
+    list_component_faults,
+    list_failures,
+)
 from dsmc.traces.record.data import NO_FAULT, Message, Need, Step
 from dsmc.traces.wording.titles import throws
 
@@ -87,8 +92,14 @@ def describe_failures(trace: Trace) -> list[Need]:
         if found and not _follows_loss(trace, step, found[0].instance)
     }
     listed = "; ".join(f"{text} (step {number})" for number, text in failures.items())
-    text = f"uses a failure of a component, which is no declared fault: {listed}"
+    text = f"uses {_name_failures(trace, failures)} that no fault causes: {listed}"
     return [Need("", tuple(failures), 0, Verdict.UNKNOWN.value, text)] if failures else []
+
+
+def _name_failures(trace: Trace, numbers: Iterable[int]) -> str:
+    """Return what to call the failures of components in some steps."""
+    are_timeouts = all(is_failed_wait(trace, trace.steps[number]) for number in numbers)
+    return "a timeout" if are_timeouts else "a failure"
 
 
 def has_undeclared_fault(trace: Trace) -> bool:
@@ -153,7 +164,8 @@ def _how(trace: Trace | None, count: int) -> str:
     start, *steps = trace.steps
     kinds = Counter(start.fault for _ in start.crashed)
     kinds.update(step.fault for step in first_of(steps) if step.fault)
-    failures = ["a failure of a component"] if list_failures(trace) else []
+    failed_steps = list_failures(trace)
+    failures = [_name_failures(trace, failed_steps)] if failed_steps else []
     faults = " and ".join([*(_many(kind, count) for kind, count in kinds.items()), *failures])
     return f"{length} with {faults}" if faults else length
 

@@ -18,7 +18,7 @@ from dsmc.traces.explanation.crashes import mark_interrupted
 from dsmc.traces.explanation.culprits import find_culprits
 from dsmc.traces.explanation.later_crashes import add_confirmed_losses
 from dsmc.traces.explanation.neglect import find_neglect
-from dsmc.traces.explanation.races import overtakes
+from dsmc.traces.explanation.races import interleaves, overtakes
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
@@ -126,7 +126,7 @@ def _loses_update(trace: TraceData, race: Race) -> bool:
 
 
 def _rank(trace: AnyTrace, ties: list[Missed]) -> AnyTrace:
-    """Put the certain causes first, and drop their uncertain rivals.
+    """Put a race inside a node first and then the certain causes, and drop their uncertain rivals.
 
     Late messages are rivals of each other, and so are pending statements. Causes of different kinds
     describe one error from several sides, so they all stay. Only messages that are mere `ties` give
@@ -148,9 +148,15 @@ def _rank(trace: AnyTrace, ties: list[Missed]) -> AnyTrace:
         has_certain_rival = isinstance(finding, Unfinished) and Unfinished in map(type, certain)
         return has_certain_rival and not _is_certain(finding)
 
+    def rank(finding: Finding) -> tuple[bool, bool]:
+        is_inside_node = isinstance(finding, Race) and interleaves(
+            trace, trace.steps[finding.step], trace.steps[finding.late]
+        )
+        return is_inside_node, _is_certain(finding)
+
     findings = []
     missed = list(trace.missed)
-    for finding in sorted(trace.findings, key=_is_certain, reverse=True):
+    for finding in sorted(trace.findings, key=rank, reverse=True):
         if not is_outranked(finding):
             findings.append(finding)
         elif isinstance(finding, Missed):

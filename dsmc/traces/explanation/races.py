@@ -58,6 +58,7 @@ def find_race(trace: TraceData, replays: Replays) -> Race | None:
     race = search.find_first()
     with suppress(Spent):
         race = search.find_stale_read(race) if race else search.find_torn_read()
+        race = race or search.find_overwrite_inside_node()
     if race and race.late_reads:
         _add_late_message(trace, replays, race)
     return race
@@ -82,6 +83,19 @@ def has_faults(trace: TraceData) -> bool:
 def is_same_thread(one: Step, other: Step) -> bool:
     """Do both steps belong to one thread of one node?"""
     return one.thread is not None and (one.lane, one.thread) == (other.lane, other.thread)
+
+
+def interleaves(trace: TraceData, early: Step, late: Step) -> bool:
+    """Do two steps belong to one node, and does one of them run in the middle of the other's thread?"""
+    if early.lane != late.lane or is_same_thread(early, late):
+        return False
+    own_later = (step for step in trace.steps[early.number + 1 :] if is_same_thread(step, early))
+    resumed = next(own_later, None)
+    interrupts_early = resumed is not None and not resumed.starts_thread
+    interrupts_late = not late.starts_thread and any(
+        is_same_thread(step, late) for step in trace.steps[: early.number]
+    )
+    return interrupts_early or interrupts_late
 
 
 def overtakes(trace: TraceData, early: Step, late: Step) -> bool:
@@ -151,7 +165,12 @@ class _Search:
                 return False  # a race is settled at the decisive step
         if self._replays.is_livelock and not self._is_late_in_cycle(pair):
             return False
-        return not self._trace.missed or self._is_late_overwrite(pair)
+        if not self._trace.missed or self._is_late_overwrite(pair):
+            return True
+        # A design must tolerate a slow message, so a race inside a node is the likelier bug.
+        missed = map(self._trace.message, self._trace.missed)
+        are_only_slow = all(message.ended is None for message in missed)
+        return are_only_slow and interleaves(self._trace, pair.early, pair.late)
 
     def _list_conflicts(self, pair: _Pair) -> Iterator[Conflict]:
         return self._footprints.list_conflicts(pair.early.number, pair.late.number)
@@ -247,6 +266,22 @@ class _Search:
             torn = self._list_torn_reads(pair)
             swap = self._swap(pair, torn) if torn else None
             if swap and not swap.outcome.skipped and (race := self._confirm(swap)):
+                return race
+        return None
+
+    def find_overwrite_inside_node(self) -> Race | None:
+        """Return a race in which a thread overwrites what its node has written since the thread began.
+
+        The other order may disable the later steps, since they act on the wrong value.
+        """
+        for pair in self._pairs:
+            if pair.late.thread is None or not interleaves(self._trace, pair.early, pair.late):
+                continue
+            overwrites = [
+                conflict for conflict in self._list_conflicts(pair) if conflict.is_overwrite
+            ]
+            swap = self._swap(pair, overwrites) if overwrites else None
+            if swap and (race := self._confirm(swap)):
                 return race
         return None
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from dsmc.traces.record.data import Message, TraceData
 
@@ -23,6 +23,19 @@ def find_future(trace: TraceData, start: Moment) -> list[Message]:
             since = informed_since.get(message.receiver, message.ended)
             informed_since[message.receiver] = min(since, message.ended)
     return future
+
+
+def list_hops(trace: TraceData, start: Moment) -> Iterator[list[Message]]:
+    """Yield a node's next messages, then those that steps send on receiving one of these, and so on."""
+    future = find_future(trace, start)
+    sending_steps = {future[0].sent} if future else set()
+    while sending_steps:
+        hop = [message for message in future if message.sent in sending_steps]
+        yield hop
+        receipts = {
+            message.ended for message in hop if message.fate == "received" and message.ended
+        }
+        sending_steps = receipts - sending_steps
 
 
 def find_between(trace: TraceData, start: Moment, end: Moment) -> list[Message]:

@@ -146,6 +146,8 @@ class Diagnosis(Frozen):
     details: tuple[str, ...] = ()
     #: The sentence without the anomaly's name, if another sentence can quote it.
     clause: str = ""
+    #: How to record the events instead, if the anomaly may come from that alone.
+    advice: str = ""
 
 
 class Witness(Frozen):

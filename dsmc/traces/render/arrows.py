@@ -103,7 +103,8 @@ class Arrows:
             self._start(m), self._end(m), m.colour, tip=has_tip, via=self._find_fork(m)
         )
         width = 2.4 if m.emphasis else curve.width
-        return replace(curve, dashed=m.fate != "received", width=width, message=m.number)
+        is_dashed = m.fate != "received" or m.is_discarded
+        return replace(curve, dashed=is_dashed, width=width, message=m.number)
 
     def _find_fork(self, m: Arrow) -> Point | None:
         """The arrows to or from a shared row run along one level line. Return where this one leaves it."""

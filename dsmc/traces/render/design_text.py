@@ -1,4 +1,4 @@
-"""Shortens the normal text of a run through components, so that it tells the design and not its statements.
+"""Shortens the normal text of a run with threads, so that it tells the design and not its statements.
 
     12  Shop  db: begin read_committed                      12–15  Shop  db: begin read_committed … commit
     13  Shop  db: read 1 → none                                          db: read 1 → none

@@ -82,10 +82,6 @@ def _list_entries(body: Drawing, story: Story) -> Iterator[_Entry]:
         if kind in kinds:
             yield _Entry(kind, [Box(_SAMPLE - 7, -7, 7, 14, fill, outline)])
 
-    if story.has_marked_order:
-        # A replay shows only that another order avoids the violation. The design may have to tolerate both.
-        yield _Entry("a marked order may be harmless", ())
-
 
 def _dot(colour: str) -> list[Shape]:
     return [Circle(_SAMPLE - 6, 0, 6, colour)]
@@ -95,6 +91,8 @@ def _explain_arrow(arrow: Arrow) -> str:
     """Return what the look of an arrow means; nothing for a plain one."""
     if arrow.fate != "received":
         return arrow.fate
+    if arrow.is_discarded:
+        return "discarded"
     if arrow.forgery:
         return "from a Byzantine node" if arrow.forgery == "arbitrary" else arrow.forgery
     if arrow.emphasis in ("missed", "late"):
@@ -105,7 +103,7 @@ def _explain_arrow(arrow: Arrow) -> str:
 
 
 def _draw_arrow(arrow: Arrow) -> list[Shape]:
-    line = Curve(connect((0, 0), (_SAMPLE - TIP, 0)), arrow.colour)
+    line = Curve(connect((0, 0), (_SAMPLE - TIP, 0)), arrow.colour, dashed=arrow.is_discarded)
     if arrow.fate == "received":
         return [replace(line, width=2.4 if arrow.emphasis else line.width, tip=(_SAMPLE, 0))]
     line = replace(line, dashed=True)

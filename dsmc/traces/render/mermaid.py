@@ -122,6 +122,8 @@ def _write_arrows(story: Story, numbers: Iterable[int]) -> Iterator[str]:
         if arrow.is_hidden:
             continue
         remarks = [] if arrow.fate == "received" else [arrow.fate]
+        if arrow.is_discarded:
+            remarks.append("discarded")
         if arrow.copy_of is not None:
             remarks.append("redelivery" if arrow.queue else "duplicate")
         if arrow.queue and arrow.emphasis == "missed":

@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from operator import attrgetter
 
 from dsmc.base.frozen import replace
 from dsmc.traces.formats import Detail
 from dsmc.traces.record.components import uses_components
-from dsmc.traces.record.data import Step, TraceData
+from dsmc.traces.record.data import Message, Step, TraceData
 from dsmc.traces.record.phrases import Phrase, join
 from dsmc.traces.record.timers import counts_down
 from dsmc.traces.render.entries import Entry, write_margin
+from dsmc.traces.render.printed import find_decisive_steps, join_effects, list_awaited
 from dsmc.traces.render.shown_values import list_shown_lines
 from dsmc.traces.selection.picture import list_kept, select_lines
 from dsmc.traces.story.decisions import add_arithmetic_lines
@@ -40,7 +41,7 @@ def render(trace: TraceData, detail: Detail = Detail.NORMAL) -> str:
         from dsmc.traces.render.brief_text import render_brief
 
         return wrap_lines(render_brief(trace), LONGEST_LINE)
-    return wrap_lines(_frame(trace, _list_run(trace, trace.steps, detail), detail), LONGEST_LINE)
+    return wrap_lines(_frame(trace, _list_run(trace, detail), detail), LONGEST_LINE)
 
 
 def render_for_terminal(
@@ -55,12 +56,22 @@ def render_for_terminal(
 def render_run(trace: TraceData, detail: Detail, earlier: TraceData | None = None) -> list[str]:
     """Return the lines of the steps, or a reference to an `earlier` trace that has the same run.
 
-    The normal level has one entry for a long wait, and one for many similar rounds.
+    The normal level has one entry for a long wait and one for many similar rounds, and is `printed`
+    in a shorter form.
     """
     if earlier:
         return [_refer_to(earlier), *_list_other_absences(trace, earlier)]
-    steps = _fold_steps(trace) if detail is Detail.NORMAL else trace.steps
-    return _list_run(trace, steps, detail)
+    if detail is not Detail.NORMAL:
+        return _list_run(trace, detail)
+
+    lanes = ThreadLanes(trace, trace.steps)
+    entries = _list_entries(trace, _fold_steps(trace), lanes, detail, find_decisive_steps(trace))
+    if uses_components(trace) or any(step.thread for step in trace.recorded):
+        from dsmc.traces.render.design_text import condense_entries
+
+        entries = condense_entries(trace, entries)
+    run = _write_entries(trace, (join_effects(trace, entry) for entry in entries), lanes)
+    return _add_ending(trace, run, list_awaited(trace), detail)
 
 
 def _fold_steps(trace: TraceData) -> list[Step]:
@@ -144,16 +155,22 @@ def _fold(ticks: Sequence[Step]) -> Step:
     return folded if is_one_clock else replace(folded, lane=None, place="")
 
 
-def _list_run(trace: TraceData, steps: Sequence[Step], detail: Detail) -> list[str]:
+def _list_run(trace: TraceData, detail: Detail) -> list[str]:
     lanes = ThreadLanes(trace, trace.steps)
-    entries = _list_entries(trace, steps, lanes, detail)
+    entries = _list_entries(trace, trace.steps, lanes, detail)
     if detail is Detail.NORMAL and uses_components(trace):
         from dsmc.traces.render.design_text import condense_entries
 
         entries = condense_entries(trace, entries)
-    run = _write_entries(trace, entries, lanes)
+    return _add_ending(trace, _write_entries(trace, entries, lanes), trace.messages, detail)
+
+
+def _add_ending(
+    trace: TraceData, run: Sequence[str], messages: Iterable[Message], detail: Detail
+) -> list[str]:
+    """Add to the lines of a run how to read its values, and which of some messages are still in flight."""
     ending: list[str] = []
-    if waiting := words.in_flight(trace):
+    if waiting := words.in_flight(trace, messages):
         ending += ["  still in flight:", *(Phrase("    ", line) for line in waiting)]
     if detail is not Detail.FULL and (patterns := describe_spelling([*run, *ending])):
         ending.insert(0, f"  order of values: {', '.join(patterns)}")
@@ -183,10 +200,14 @@ def render_steps(trace: TraceData, steps: Sequence[Step]) -> list[str]:
 
 
 def _list_entries(
-    trace: TraceData, steps: Sequence[Step], lanes: ThreadLanes, detail: Detail
+    trace: TraceData,
+    steps: Sequence[Step],
+    lanes: ThreadLanes,
+    detail: Detail,
+    marked: Collection[int] | None = None,
 ) -> list[Entry]:
     entries = []
-    decisions = list_kept(select_lines(trace))
+    decisions = list_kept(select_lines(trace, marked))
     earlier = None  # the last step that has shown the state of an abstract spec
     for step in steps:
         stated = decisions.get(step.number, []) if step.distances else []

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Sequence
 
 from dsmc.base.frozen import replace
+from dsmc.traces.record.components import discards_reply
 from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.messages import arrives_in_cycle
 from dsmc.traces.record.phrases import join
@@ -66,6 +67,7 @@ def list_arrows(
             forms=tuple(forms.get(m.number, ())),
             successors=_list_successors(trace, trace.message(m.number)),
             queue=m.queue,
+            is_discarded=_is_discarded(trace, m),
         )
         for m in messages
     )
@@ -108,6 +110,13 @@ def _is_late(trace: TraceData, message: Message) -> bool:
     return message.ended in losers
 
 
+def _is_discarded(trace: TraceData, message: Message) -> bool:
+    if message.fate != "received" or message.ended is None:
+        return False
+    receipt = trace.steps[message.ended]
+    return message.number in receipt.received and discards_reply(receipt)
+
+
 def _colour(trace: TraceData, m: Message) -> str:
     emphasis = _emphasise(trace, m)
     if emphasis == "missed":
@@ -117,4 +126,4 @@ def _colour(trace: TraceData, m: Message) -> str:
         return ORANGE
     if emphasis == "chain":
         return BLUE
-    return INK if m.fate == "received" else GREY
+    return INK if m.fate == "received" and not _is_discarded(trace, m) else GREY

@@ -13,7 +13,7 @@ from dsmc.base.frozen import replace
 from dsmc.ir.descriptions import Sense
 from dsmc.traces.explanation.steps import is_control_flow, is_recovery
 from dsmc.traces.formats import Detail
-from dsmc.traces.record.components import describe_operations
+from dsmc.traces.record.components import describe_operations, discards_reply, is_failed_wait
 from dsmc.traces.record.data import CULPRIT, STATE, WITNESS, Change, Step, Tag, TraceData
 from dsmc.traces.record.phrases import Instance, Phrase, StepRef, equate, join, list_parts, select
 from dsmc.traces.selection import retries
@@ -63,7 +63,8 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
             if name := _name_step(trace, texts, step, has_values=bool(labels)):
                 tag = Tag(step.number, marker.lane, name, FAULT if marker.is_faulty else ACTION)
                 (labels if step.is_interrupted else names).append(tag)
-            test = step.branches[0] if step is skip else retries.find_last_test(trace, step)
+            is_decided_by_test = step is skip or (not labels and _ignores_message(trace, step))
+            test = step.branches[0] if is_decided_by_test else retries.find_last_test(trace, step)
             if test:
                 names.append(Tag(step.number, marker.lane, abbreviate(texts.relabel(test)), TEST))
             values += labels
@@ -82,6 +83,13 @@ def abridge(trace: TraceData, texts: Texts, story: Story) -> Story:
     kept = [row for row in rows if any(step.number in needed for step in row.steps)]
     erased = (Row(row.steps, tuple(map(_erase, row.captions))) for row in kept or rows[:1])
     return replace(story, rows=tuple(erased))
+
+
+def _ignores_message(trace: TraceData, step: Step) -> bool:
+    """Does a handler win a race, and do nothing with its message because of a condition?"""
+    wins_race = any(culprit.overtaken_by == step.number for culprit in trace.culprits)
+    has_effect = step.changes or step.said
+    return wins_race and bool(step.received and step.branches) and not has_effect
 
 
 def _label_stubs(texts: Texts, story: Story) -> Iterator[Arrow]:
@@ -107,7 +115,10 @@ def _name_step(trace: TraceData, texts: Texts, step: Step, *, has_values: bool) 
     if step.is_interrupted:
         return "crash"
     if failures := [operation for operation in step.operations if operation.is_failure]:
-        return describe_operations(failures)
+        opening = "times out; " if is_failed_wait(trace, step) else ""
+        return Phrase(opening, describe_operations(failures))
+    if discards_reply(step):
+        return describe_operations(step.operations)
     if words.is_faulty(trace, step) and step.number:
         return step.fault if step.received else title
     if step.restarted or step.sort == "timeout":

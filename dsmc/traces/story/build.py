@@ -154,11 +154,6 @@ def build_full_story(trace: TraceData) -> Story:
     return _assemble(trace, texts, ThreadLanes(trace, trace.steps), rows, hidden=())
 
 
-def _has_marked_order(trace: TraceData) -> bool:
-    has_race = any(one.overtaken_by is not None or one.pending for one in trace.culprits)
-    return has_race or bool(trace.missed)
-
-
 def _assemble(
     trace: TraceData, texts: Texts, lanes: ThreadLanes, rows: _Rows, hidden: Collection[int]
 ) -> Story:
@@ -210,7 +205,6 @@ def _assemble(
         colour=captions.colour_verdict(trace),
         detail=Detail.FULL,
         has_chain=bool(trace.chain),
-        has_marked_order=_has_marked_order(trace),
     )
 
 

@@ -170,6 +170,8 @@ class Arrow(Frozen):
     #: If it enters a cycle, the equal messages that the cycle leaves in flight for its next pass.
     successors: tuple[int, ...] = ()
     queue: str = ""
+    #: Whether it is a reply that arrives after its call has timed out.
+    is_discarded: bool = False
 
 
 class Edge(Frozen):
@@ -248,8 +250,6 @@ class Story(Frozen):
     has_chain: bool
     #: What is left out, and the values of constants.
     notes: tuple[str, ...] = ()
-    #: Whether it marks a race or a message that is missing.
-    has_marked_order: bool = False
 
     @property
     def has_nodes(self) -> bool:

@@ -61,7 +61,7 @@ def _name_copied(steps: list[TracedStep]) -> str:
 
 
 def advise(machine: PythonMachine, pump: Pump) -> str:
-    """Return the sentence that says how to end the growth, for when no abstraction can decide the spec."""
+    """Return the sentence that says how to end the growth, if a fault or a constant can."""
     if _name_copied(_repeated(machine, pump)):
         return "Give `duplicate` a limit."
 
@@ -72,7 +72,4 @@ def advise(machine: PythonMachine, pump: Pump) -> str:
             "Each call that times out leaves its request in flight."
             " `SLOW_TIMEOUTS` limits the timeouts that no fault causes."
         )
-    return (
-        "If that leaves a property unknown, limit the repeats with a counter,"
-        " which leaves out the runs that have more."
-    )
+    return ""

@@ -53,7 +53,9 @@ def _write_value(part: Computation, statement: Span) -> str:
     if isinstance(syntax, ast.Assign) and is_inside(part.span, syntax.target.span):
         return ""
     if isinstance(part.syntax, COPIES):
-        is_plain = isinstance(syntax, ast.Let) or isinstance(part.expr.type, t.Role | t.NodeId)
+        # The change that an assignment makes shows the copied value already.
+        is_assigned = isinstance(syntax, ast.Let | ast.Assign)
+        is_plain = is_assigned or isinstance(part.expr.type, t.Role | t.NodeId)
         text = "" if is_plain else equate(write_span(part.span), value)
     elif formula := write_formula(part):
         text = fill("{} = {}", formula, value)

@@ -8,6 +8,7 @@ from dsmc.backends.python.events import Event, MessageEvent, Stopped
 from dsmc.backends.python.machine import TracedStep
 from dsmc.base.frozen import replace
 from dsmc.base.source import COMMAND_LINE, Span
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.spans import find_statement
 from dsmc.ir import stmt as s
@@ -162,8 +163,11 @@ def place(span: Span, own: str) -> str:
     if name == own:
         return f"line {span.line}"
     path = PurePath(name)
-    same = path.name == PurePath(own).name
-    return f"{PurePath(*path.parts[-2:]).as_posix() if same else path.name}:{span.line}"
+    is_beside_spec = not own or path.parent == PurePath(own).parent
+    if is_beside_spec or is_prelude(span.source):
+        return f"{path.name}:{span.line}"
+    # A model and an imported part may have the same name.
+    return f"{PurePath(*path.parts[-2:]).as_posix()}:{span.line}"
 
 
 # ---------------------------------------------------------------- the network's doing

@@ -16,7 +16,7 @@ from dsmc.ir.access import looked_at
 from dsmc.ir.faults import SLOW
 from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
-from dsmc.ir.types import BOOL, Map, Role
+from dsmc.ir.types import BOOL, Int, Map, Role
 from dsmc.traces.explanation.lasso import Claim, Truth, find_goal
 from dsmc.traces.explanation.relevance import list_conditions
 from dsmc.traces.explanation.why import Condition, Operand, Why
@@ -288,7 +288,11 @@ def _describe_missed_bound(condition: Condition, comparison: x.Apply, sides: lis
     if counted := _describe_count(condition, sides[0]):
         fact = fill("{}: the count is {}", counted, sides[0].value)
     bound = _substitute(condition, _find_content(right))
-    return fill("{}, {} {}", fact, _RELATIONS[syntax.op], bound)
+    sentence = fill("{}, {} {}", fact, _RELATIONS[syntax.op], bound)
+    has_name = any(isinstance(node, ast.Ident) for node in list_syntax(right.span))
+    if has_name and not counted and isinstance(right, x.Lit) and isinstance(right.type, Int):
+        return fill("{}, which is {}", sentence, Shown(right.type, right.value))
+    return sentence
 
 
 def _find_content(e: x.Expr) -> str:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.ir.faults import BYZANTINE
@@ -216,9 +216,9 @@ def _are(trace: TraceData, nodes: tuple[int, ...], what: str) -> list[str]:
     return [join(" ", [names, "is" if len(nodes) == 1 else "are", what])] if nodes else []
 
 
-def in_flight(trace: TraceData) -> list[str]:
-    """The messages that are still in flight at the end."""
-    return [describe_route(trace.lanes, m) for m in trace.messages if m.fate == "in flight"]
+def in_flight(trace: TraceData, messages: Iterable[Message]) -> list[str]:
+    """Those of some messages that are still in flight at the end."""
+    return [describe_route(trace.lanes, m) for m in messages if m.fate == "in flight"]
 
 
 def describe_buffers(trace: TraceData) -> list[str]:

@@ -17,10 +17,11 @@ from dsmc.histories.observing.sagas import AllOrCompensated, Saga
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
-from dsmc.traces.record.causality import find_chain, find_future
+from dsmc.traces.record.causality import find_chain, list_hops
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
+from dsmc.traces.wording.diagnosis.destinations import advise_on_destinations
 from dsmc.traces.wording.diagnosis.observed import Observation, list_events, observe
 from dsmc.traces.wording.diagnosis.sagas import describe_obstacle, explain_early_begin
 from dsmc.traces.wording.untaken import list_refusals
@@ -80,10 +81,11 @@ def diagnose_events(
     for entry in cited:
         if culprit or entry.method == "deliver":
             chain += _find_causes(trace, entry, entries)
+    advice = advise_on_destinations(trace, breach, entries) if culprit and not pools else ""
     return replace(
         trace,
         reasons=(*events, Phrase(Prose(breach.sentence))),
-        diagnosis=Diagnosis(breach.name, breach.sentence, tuple(details), breach.clause),
+        diagnosis=Diagnosis(breach.name, breach.sentence, tuple(details), breach.clause, advice),
         tags=tuple(tags),
         chain=tuple(message.number for message in chain),
         missed=tuple(message.number for message in missed),
@@ -224,25 +226,17 @@ def find_inversion(trace: TraceData, entries: Sequence[Entry]) -> Iterator[Messa
 def _find_carriers(trace: TraceData, send: Entry, lane: int | None) -> list[Message]:
     """Return the messages that should have brought a broadcast to a node, if none of them has arrived.
 
-    They are the sender's next messages, and those that a step sends on receiving one of these.
     If none is addressed to the node, the result is those that stopped on the way.
     """
     if send.lane is None:
         return []
-    future = find_future(trace, (send.step, send.lane))
-    sending_steps = {future[0].sent} if future else set()
     stopped: list[Message] = []
-    while sending_steps:
-        hop = [message for message in future if message.sent in sending_steps]
+    for hop in list_hops(trace, (send.step, send.lane)):
         if carriers := [message for message in hop if message.receiver == lane]:
             has_arrived = any(message.fate == "received" for message in carriers)
             return [] if has_arrived else carriers
         if not stopped:
             stopped = [message for message in hop if message.fate != "received"]
-        receipts = {
-            message.ended for message in hop if message.fate == "received" and message.ended
-        }
-        sending_steps = receipts - sending_steps
     return stopped
 
 

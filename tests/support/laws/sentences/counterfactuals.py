@@ -279,7 +279,7 @@ def has_no_fault(scene, *_):
     return all(one.kind is not y.Kind.FAULT or one.fault == "duplicate" for one in origins)
 
 
-@CAUSE("uses a failure of a component, which is no declared fault: {rest}")
+@CAUSE("uses a failure that no fault causes: {rest}", "uses a timeout that no fault causes: {rest}")
 def has_failures(scene, text):
     return all(is_failing(scene.run.steps[int(n)]) for n in re.findall(r"\(step (\d+)\)", text))
 

@@ -238,6 +238,7 @@ def changes(scene, code, was, now):
 @POINT(
     f"{{operand}}, {_RELATION} {{expression}}",
     f"{{operand}}, {_RELATION} {{term}}, which is also {{value}}",
+    f"{{operand}}, {_RELATION} {{expression}}, which is {{value}}",
 )
 def compares(scene, operand, relation, limit, value=None):
     code, sign = operand.parts[0], _SIGNS[relation]
