@@ -68,6 +68,12 @@ class MethodNote(str):
     __slots__ = ()
 
 
+class ObstacleNote(str):
+    """A note on what can leave a property unknown. A short report of a violation has no use for it."""
+
+    __slots__ = ()
+
+
 def select_caveats(notes: Iterable[object]) -> tuple[Caveat, ...]:
     """Return the caveats among some notes, each once."""
     return tuple(dict.fromkeys(note for note in notes if isinstance(note, Caveat)))

@@ -54,7 +54,7 @@ def mark_unchecked(report: Report) -> Report:
     surprises = tuple(unmet for unmet in report.surprises if unmet.property not in unchecked)
     report = replace(report, surprises=surprises)
 
-    subjects = _name_unchecked(results)
+    subjects = _name_unchecked(report)
     if list_pins(report.job) or find_expected_class(report.job):
         subjects.append("the expectations about other faults")
     if any(r.verdict is Verdict.HOLDS and _may_be_vacuous(r) for r in results):
@@ -69,9 +69,28 @@ def _may_be_vacuous(result: Result) -> bool:
     return not isinstance(result.prop, Assertion | NoDeadlock) and not is_witness(result.prop)
 
 
-def _name_unchecked(results: tuple[Result, ...]) -> list[str]:
-    """Return the names of the properties that were not checked. Assertions are only counted."""
-    properties = [result.prop for result in results if result.is_unchecked]
-    names = [prop.name for prop in properties if not isinstance(prop, Assertion)]
-    assertions = sum(isinstance(prop, Assertion) for prop in properties)
-    return [*names, many(assertions, "assertion")] if assertions else names
+def _name_unchecked(report: Report) -> list[str]:
+    """Return the properties that were not checked, as the spec names them. Assertions are only counted."""
+    unchecked = [result for result in report.results if result.is_unchecked]
+    unchecked_names = {result.name for result in unchecked}
+    guarantees = {
+        name: observer.promise.property
+        for observer in report.system.observers
+        for name in observer.properties
+    }
+
+    names = []
+    assertions = 0
+    for result in unchecked:
+        guarantee = guarantees.get(result.name, result.name)
+        if isinstance(result.prop, Assertion):
+            assertions += 1
+        elif result.reading:
+            names.append(f"a stricter reading of {result.reading.subject}")
+        elif guarantee in unchecked_names:
+            names.append(guarantee)
+        else:
+            names.append(f"a part of {guarantee}")
+    if assertions:
+        names.append(many(assertions, "assertion"))
+    return list(dict.fromkeys(names))

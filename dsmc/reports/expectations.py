@@ -39,6 +39,16 @@ def is_told_by_run(report: Report | Simulation | Proof, unmet: Surprise) -> bool
     return is_plain_violation(unmet)
 
 
+def may_be_misrecorded(report: Report | Simulation | Proof, unmet: Surprise) -> bool:
+    """Return whether the run of a failure comes with advice on its events, which accepting it would hide."""
+    result = find_evidence(report, unmet)
+    if result is None or result.shown is None:
+        return False
+    from dsmc.reports.recording import advise_on_recording
+
+    return bool(advise_on_recording(result.shown))
+
+
 def list_failures(report: Report | Simulation | Proof) -> list[Cell]:
     """Return each expectation that is certainly unmet, with the result that contradicts it."""
     failures = []
@@ -56,18 +66,27 @@ def describe_unmet(report: Report | Simulation | Proof, detail: Detail) -> Itera
     """Yield what the runs do not say. Without `expect` lines, a violated property needs no line."""
     # Beside a violation that passes, the report must say which ones fail.
     compares_all = detail is Detail.FULL or any(explain_accepted_violations(report))
+    # The advice on an unknown result is more exact than a higher limit.
+    has_next_step = isinstance(report, Report) and report.explosion is not None
+    acceptable = []
+    helps = []
     for unmet in report.surprises:
-        advice = unmet.describe_acceptance()
         is_told = is_told_by_run(report, unmet)
         is_compared = report.job.expectations or not unmet.property
         if is_compared and (compares_all or not is_told):
             yield Alert(unmet.describe(), "red")
-        if unmet.is_cut_short or unmet.advice or (advice and report.job.name):
+        if may_be_misrecorded(report, unmet) or (unmet.is_cut_short and has_next_step):
+            continue
+        acceptable.append(unmet)
+        advice = unmet.describe_acceptance()
+        has_help = unmet.is_cut_short or unmet.advice or (advice and report.job.name)
+        if has_help and advice not in helps:
+            helps.append(advice)
             yield Alert(f"help: {advice}", "yellow")
 
     if any(unmet.kind is CaveatKind.DEAD_CODE for unmet in report.surprises):
         yield Alert(_DEAD_CODE_HELP, "yellow")
-    unadvised = (unmet for unmet in report.surprises if not unmet.advice)
+    unadvised = (unmet for unmet in acceptable if not unmet.advice)
     lines = "; ".join(unmet.accepted_by for unmet in unadvised if unmet.accepted_by)
     if lines and not report.job.name:
         yield Alert(f"help: to accept this, add `model main {{ {lines} }}`", "yellow")

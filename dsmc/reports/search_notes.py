@@ -5,7 +5,7 @@ from __future__ import annotations
 import textwrap
 from collections.abc import Iterator
 
-from dsmc.base.caveats import MethodNote
+from dsmc.base.caveats import MethodNote, ObstacleNote
 from dsmc.base.plurals import many
 from dsmc.checker.api import Report
 from dsmc.checker.options import SmallerModel
@@ -15,6 +15,7 @@ from dsmc.reports.symbolic import describe_symbolic
 from dsmc.traces.formats import Detail
 
 _SKIPPED_RANGE_ERRORS = "did not look for later range errors; `--property no_range_error` does"
+_RAISE_LIMIT = "help: to decide this, raise the limit that ended the search"
 _ALL_DECIDED = "all properties are decided"
 _NOTHING_LEFT = "this search could decide nothing more"
 #: Other attempts are mentioned if they took this many seconds.
@@ -25,17 +26,24 @@ _LISTED_ACTIVITIES = 3
 _WIDTH = 110
 
 
+def is_undecided(report: Report) -> bool:
+    """Return whether a search has failed to decide a property. A vacuous or unchecked one does not count."""
+    unknown = (result for result in report.results if result.verdict is Verdict.UNKNOWN)
+    return any(not (result.vacuity or result.is_unchecked) for result in unknown)
+
+
 def list_limiting_notes(report: Report) -> list[str]:
     """Return the notes without those that only say how the verdicts were reached."""
-    reductions = report.statistics.reductions
+    has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
+    is_settled = has_violation and not is_undecided(report)
+    omitted = (MethodNote, ObstacleNote) if is_settled else (MethodNote,)
     notes = [
         note
         for note in filter(None, report.notes)
-        if not isinstance(note, MethodNote) and note != reductions
+        if not isinstance(note, omitted) and note != report.statistics.reductions
     ]
 
     # A report without a violation reads as if the design had no bug.
-    has_violation = any(result.verdict is Verdict.VIOLATED for result in report.results)
     if report.skips_range_errors and not has_violation and not report.surprises:
         notes.append(f"note: {_SKIPPED_RANGE_ERRORS}")
     return notes
@@ -48,10 +56,16 @@ def summarise_search(report: Report) -> str:
 
     statistics = report.statistics
     ends_at_violation = statistics.cause is Cause.FIRST_FOUND and statistics.states > 0
-    if statistics.engine.name == "z3" or (statistics.stopped and not ends_at_violation):
+    if statistics.engine.name == "z3" or (statistics.stopped and not statistics.states):
         return _covered(report)
-    reason = statistics.stopped or _ALL_DECIDED
-    extent = "exhaustive" if statistics.complete else f"stopped early: {reason}"
+    if statistics.complete:
+        extent = "exhaustive"
+    elif statistics.stopped and not ends_at_violation:
+        extent = "; ".join(
+            filter(None, [_describe_depth(report), f"stopped: {statistics.stopped}"])
+        )
+    else:
+        extent = f"stopped early: {_explain_stop(report)}"
     if report.cached:
         extent += ", cached"
     if statistics.engine.name == "symbolic":  # its states have a line of their own
@@ -60,7 +74,7 @@ def summarise_search(report: Report) -> str:
 
 
 def list_search_notes(report: Report, detail: Detail, *, lists_attempts: bool) -> list[str]:
-    """Return the lines about the search. After an unknown result, the reductions follow the advice."""
+    """Return all lines about the search. After an unknown result, the reductions follow the advice."""
     notes: list[str] = []
     used = report.statistics.reductions
     is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
@@ -80,18 +94,24 @@ def list_search_notes(report: Report, detail: Detail, *, lists_attempts: bool) -
     counts += _describe_time_spent(report)
     if detail is Detail.FULL and not lists_attempts:
         counts += _other_searches(report)
-    advice = _explosion(report, detail)
-    if report.smaller:
-        from dsmc.reports.smaller import describe_instances
-
-        advice = ["", *describe_instances(report), *advice]
+    advice = advise_on_unknown(report, Detail.FULL)
     return [*counts, *advice, "", *notes] if advice else [*notes, *counts]
 
 
-def _explosion(report: Report, detail: Detail) -> list[str]:
+def advise_on_unknown(report: Report, detail: Detail) -> list[str]:
+    """Return what a check with an unknown result has covered, and the next step; at the full level, all."""
+    is_full = detail is Detail.FULL
+    notes = []
+    if report.smaller:
+        from dsmc.reports.smaller import describe_instances
+
+        notes += ["", *describe_instances(report, with_growth=is_full)]
     found = report.explosion
     if found is None:
-        return []
+        has_help = any(unmet.is_cut_short for unmet in report.surprises)
+        needs_help = report.is_limited and report.surprises and not (has_help or report.interrupted)
+        return [*notes, _RAISE_LIMIT] if needs_help else notes
+
     verified: dict[tuple[str, ...], list[str]] = {}
     for result in report.results:
         verified.setdefault(result.verified, []).append(result.name)
@@ -102,11 +122,12 @@ def _explosion(report: Report, detail: Detail) -> list[str]:
             if scopes
         ],
     }
-    if detail is Detail.FULL:
+    if is_full:
         counts = [f"{count:>6,}  {label}" for label, count in found.values]
         sections[f"distinct values in {found.sample:,} sampled states"] = counts
-    sections["to try next"] = [*_describe_model(found.model), *found.advice]
-    notes = [""]
+    advice = found.advice if is_full else found.advice[:1]
+    sections["to try next"] = [*_describe_model(found.model), *advice]
+    notes.append("")
     for head, lines in sections.items():
         notes += [f"{head}:", *(f"  {line}" for line in lines)] if lines else []
     return notes
@@ -194,19 +215,31 @@ def _covered(report: Report) -> str:
     if statistics.complete:
         how = "cached" if cached else f"in {seconds}"
         return f"{counts}, depth {statistics.depth}; exhaustive, {how}"
-    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
-    why = statistics.stopped or (_NOTHING_LEFT if is_unknown else _ALL_DECIDED)
+    why = _explain_stop(report)
     if not statistics.states and statistics.stopped and any(r.steps for r in report.results):
         return f"stopped: {why}"  # the search that found the runs left no counts
-    # The bound of each property counts steps, not levels, and may come from another search.
-    states_bounds = report.explosion and any(result.verified for result in report.results)
-    if not statistics.depth:
-        counts += ", initial states not fully enumerated"
-    elif statistics.complete_depth and not states_bounds:
-        counts += f", complete to depth {statistics.complete_depth}"
+    if depth := _describe_depth(report):
+        counts += f", {depth}"
     if statistics.cause is Cause.TIME_LIMIT and not cached:  # other work took the rest of the time
         return f"{counts}; this search took {seconds}; the whole check stopped: {why}"
     return f"{counts}; stopped{', cached' if cached else f' after {seconds}'}: {why}"
+
+
+def _explain_stop(report: Report) -> str:
+    is_unknown = any(result.verdict is Verdict.UNKNOWN for result in report.results)
+    return report.statistics.stopped or (_NOTHING_LEFT if is_unknown else _ALL_DECIDED)
+
+
+def _describe_depth(report: Report) -> str:
+    """Return how far an unfinished search has seen every state."""
+    statistics = report.statistics
+    if not statistics.depth:
+        return "initial states not fully enumerated"
+    # The bound of each property counts steps, not levels, and may come from another search.
+    states_bounds = report.explosion and any(result.verified for result in report.results)
+    if statistics.complete_depth and not states_bounds:
+        return f"complete to depth {statistics.complete_depth}"
+    return ""
 
 
 def describe_engine(engine: Engine, rate: float, what: str) -> str:

@@ -35,8 +35,7 @@ def describe_instance(instance: SmallerInstance) -> list[str]:
         verdict = "decided" if instance.is_decided else "unknown"
     heading = f"{verdict} with {instance.flags}"
     if instance.statistics.states:
-        size = many(instance.statistics.states, "state")
-        heading += f"  ({size} after reductions)" if instance.statistics.applied else f"  ({size})"
+        heading += f"  ({many(instance.statistics.states, 'state')})"
 
     lines = [heading]
     lines += [f"  {result.name} {outcome(result)}" for result in known if result.name not in held]
@@ -60,10 +59,11 @@ def _list_rows(violations: Sequence[tuple[Result, SmallerInstance]]) -> list[tup
     ]
 
 
-def describe_instances(report: Report) -> list[str]:
+def describe_instances(report: Report, *, with_growth: bool) -> list[str]:
     """Return the section with the verdicts of the smaller instances and the growth factors."""
     lines = [line for instance in report.smaller for line in describe_instance(instance)]
-    lines += map(_describe_growth, report.growth)
+    if with_growth:
+        lines += map(_describe_growth, report.growth)
     return [_HEAD, *(f"  {line}" for line in lines)]
 
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from dsmc.base.caveats import Caveat
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Report
+from dsmc.checker.verdicts import has_counterexample, relies_on_all_runs
 from dsmc.ir import types as t
 from dsmc.ir.system import NoError, System
 from dsmc.reports.acid import describe_acid
@@ -62,7 +63,9 @@ def build_verdict_document(
     notes += (note for note in covered if note not in repeats)
     stated = Document("", verdicts, notes).list_stated_caveats()
     if basis:
-        notes += basis.list_notes({*stated, *repeats})
+        remaining = basis.list_notes({*stated, *repeats})
+        is_full = detail is Detail.FULL
+        notes += remaining if is_full else _abridge_assumptions(report, basis, remaining)
     notes += filter(None, [describe_sizes(report.system)])
     if basis:
         notes += basis.list_settings()
@@ -89,6 +92,27 @@ def build_verdict_document(
         describe=partial(describe_violation, job, report.system),
         parts=map_parts(report.system),
     )
+
+
+def _abridge_assumptions(
+    report: Report | Simulation | Proof, basis: Basis, caveats: Sequence[Caveat]
+) -> list[str]:
+    """Leave out what components assume if a violation fails the check.
+
+    An assumption only excludes runs, so no counterexample depends on it. A property that holds does, so
+    one line remains for those.
+    """
+    failing = {unmet.property for unmet in report.surprises if not unmet.unknown}
+    if not has_counterexample([result for result in report.results if result.name in failing]):
+        return list(caveats)
+    assumed = basis.configuration.list_component_assumptions()
+    notes: list[str] = [caveat for caveat in caveats if caveat not in assumed]
+    if assumed and relies_on_all_runs(report.results):
+        instances = ", ".join(basis.configuration.group_assumptions())
+        notes.append(
+            f"note: what holds relies on assumptions of {instances}; `--detail full` lists them"
+        )
+    return notes
 
 
 def _list_repeated_failures(

@@ -1,7 +1,7 @@
 """The list of verdicts of one model.
 
-The terminal has a line for each property, because programs read these lines. The page has one row for each
-guarantee. Neither shows a guarantee as passed while one of its parts has failed.
+A guarantee is one row. Its part at rest gets a row only if it has more to say, such as a violation.
+No list shows a guarantee as passed while one of its parts has failed.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.typecheck.models import ExpectProperty
-from dsmc.ir.system import Assertion
+from dsmc.ir.system import Assertion, Law
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
+from dsmc.reports.consequences import fails_before_rest
 from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
 from dsmc.reports.guarantees import (
     FailedPart,
@@ -48,6 +49,8 @@ class VerdictRows:
     ) -> None:
         self._report = report
         self._is_full = detail is Detail.FULL
+        #: Whether a verdict stands without the method that has proved it.
+        self._omits_methods = isinstance(report, Report) and not self._is_full
         self._expected = _list_expected_violations(report)
         self._listed: list[Result] = []
         self._undecided: list[Result] = []
@@ -56,6 +59,7 @@ class VerdictRows:
 
         expectations = report.job.expectations
         named = {*selected, *(e.name for e in expectations if isinstance(e, ExpectProperty))}
+        self._named = named
         has_ended_early = isinstance(report, Report) and report.has_ended_early
         for result in report.results:
             if not (has_ended_early and result.is_unchecked):  # one note lists those
@@ -74,9 +78,11 @@ class VerdictRows:
             self._listed.append(result)
 
     def list_for_terminal(self) -> list[Row]:
-        """Return a row for each property. Clauses get theirs at the full level."""
+        """Return a row for each guarantee or other property. The full level adds all parts and clauses."""
         rows = []
         for result in self._listed:
+            if not self._is_full and self._is_implied(result):
+                continue
             cell = self._build_cell(result)
             if failed := self._find_failed_part(result):
                 verdict = f"{failed.text}; otherwise it {click.unstyle(cell.text)}"
@@ -86,6 +92,21 @@ class VerdictRows:
                 rows += self._list_clause_rows(result)
             rows += list_kind_rows(result)
         return [*rows, *self._fold_assertions()]
+
+    def _is_implied(self, result: Result) -> bool:
+        """Return whether another row of the same guarantee says all that matters about a result."""
+        if result.name in self._named or result.counterexamples:
+            return False
+        if self._find_failed_part(result):
+            return not result.caveats
+        name = map_parts(self._report.system).get(result.name)
+        guarantee = next((other for other in self._listed if other.name == name), None)
+        if guarantee is None:
+            return False
+        if result.verdict is Verdict.VIOLATED:
+            return guarantee.verdict is Verdict.VIOLATED and fails_before_rest(result)
+        says_the_same = self._build_cell(result).text == self._build_cell(guarantee).text
+        return says_the_same or (result.verdict is Verdict.HOLDS and not result.caveats)
 
     def list_for_page(self) -> list[Row]:
         """Return a row for each guarantee, and below it the parts that have more to show."""
@@ -121,6 +142,9 @@ class VerdictRows:
         return failed.result is not part
 
     def _build_cell(self, result: Result) -> Cell:
+        is_proof = result.verdict is Verdict.HOLDS and result.trace is None
+        if is_proof and self._omits_methods and not isinstance(result.prop, Law):
+            result = replace(result, note="; ".join(result.assumptions))
         return build_cell(result, expected=is_ruled_out(self._report.job, result))
 
     def _find_failed_part(self, result: Result) -> FailedPart | None:

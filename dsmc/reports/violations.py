@@ -26,6 +26,7 @@ from dsmc.ir.descriptions import Sense
 from dsmc.ir.system import Quiescent, System
 from dsmc.reports.cases import Cause
 from dsmc.reports.guarantees import map_parts, name_guarantee
+from dsmc.reports.recording import advise_on_recording, describe_split_event
 from dsmc.traces.formats import Detail
 from dsmc.traces.model import Trace
 from dsmc.traces.record.data import TraceData
@@ -44,6 +45,8 @@ class Violation(Frozen):
     place: Cause | None
     #: The last lines, each with its label, such as `help:`.
     advice: tuple[str, ...]
+    #: What to say before the anomaly, because it may mean that the design has none.
+    caution: str = ""
 
     @property
     def name(self) -> str:
@@ -64,9 +67,9 @@ def describe_violation(job: Job, system: System, result: Result) -> Violation:
     subject = name_guarantee(job, system, result.name)
     if subject != trace.name:
         trace = _rename(trace, system, map_parts(system).get(result.name, result.name), subject)
-    hints = [result.hint, *_explain_resends(trace)]
+    hints = [advise_on_recording(trace), result.hint, *_explain_resends(trace)]
     advice = tuple(f"help: {hint}" for hint in hints if hint)
-    return Violation(result, trace, cause, advice)
+    return Violation(result, trace, cause, advice, describe_split_event(trace))
 
 
 def _explain_resends(trace: Trace) -> list[str]:
@@ -128,10 +131,11 @@ def render_violation(
 
     trace = violation.trace
     excerpt = violation.place.render_excerpt() if violation.place else []
+    cautions = [violation.caution] if violation.caution else []
     if detail is Detail.BRIEF:
         story = text.cite_repeated_anomaly(trace, printed) or text.render(trace, detail)
         notes = [*_list_time_rules(trace), *violation.advice]
-        return "\n".join(filter(None, [story, _join([*excerpt, *notes])]))
+        return _join(cautions) + "\n".join(filter(None, [story, _join([*excerpt, *notes])]))
 
     causes = list_cause_lines(trace, detail)
     earlier = text.find_same_run(trace, printed) if detail is Detail.NORMAL else None
@@ -153,7 +157,7 @@ def render_violation(
     ]
     while run and not run[-1]:
         run.pop()
-    blocks = ([*opening, *excerpt], run, [*causes, *violation.advice])
+    blocks = ([*cautions, *opening, *excerpt], run, [*causes, *violation.advice])
     return ("" if earlier else "\n").join(_join(block) for block in blocks if block)
 
 

@@ -480,7 +480,7 @@ quiescent ends {{ side >= 0 }}
     report = check(*load(spec(DIGITS + text)), replace(LIMITED, hunt=False))
     smaller = (SmallerInstance("-D N=1", report.job, (), report.statistics),)
     advice = explain_explosion(replace(report, smaller=smaller)).advice
-    expected = "check linearizable alone, which allows more reductions: -p linearizable"
+    expected = "check linearizable alone, which needs fewer states: -p linearizable"
     assert [line for line in advice if "alone" in line] == [expected] * is_advised
 
 

@@ -140,8 +140,10 @@ def test_a_note_on_the_method_is_left_to_the_full_level_and_to_programs(run):
 
 def test_a_guarantee_has_not_passed_if_its_part_at_rest_fails(run):
     checked = run(HALF_DONE, "check --html page.html")
-    assert re.search(r"\n  all_or_compensated +fails at rest; otherwise it holds\n", checked)
-    assert re.search(r"\n  all_or_compensated_at_rest +violated in 1 step\n", checked)
+    rows = re.findall(r"\n  (all_or_compensated\w*) +(.*)", checked)
+    assert rows == [("all_or_compensated_at_rest", "violated in 1 step")]
+    full = run(HALF_DONE, "check --detail full")
+    assert re.search(r"\n  all_or_compensated +fails at rest; otherwise it holds\n", full)
     assert list_page_rows() == [("all_or_compensated", "fails at rest", "violated")]
 
     tested = run(HALF_DONE, "test --markdown s.md --sarif s.sarif")

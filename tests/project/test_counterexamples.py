@@ -16,6 +16,7 @@ from tests.support.geometry import find_collisions
 from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
 from tests.support.pictures.facts import find_falsehoods
+from tests.support.vocabulary import list_foreign_terms
 
 JOBS = small_jobs(of=golden.may_be_violated)
 
@@ -40,6 +41,7 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     report = check_once(job)
     assert not report.surprises  # so the model itself is no test of its own: see `tiers.py`
     assert not list_undeclared_names(report)
+    assert not list_foreign_terms(report)
     made = golden.counterexamples(report, f"{spec}/{name}")
     figures = made.keys() & golden.FIGURES.values()
     paths = [*golden.list_files(f"{spec}/{name}/*"), *figures]

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.common import MODELS, SPECS, LazyJob
+from tests.support.vocabulary import VocabularyCheck
 
 _SHIPPED = {*SPECS, *MODELS}
 
@@ -23,6 +24,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
+    config.pluginmanager.register(VocabularyCheck())
     config.addinivalue_line("markers", "quick: runs in `make test`")
     config.addinivalue_line("markers", "slow: an exception to the mark `quick` of its file or test")
     config.addinivalue_line(

@@ -92,6 +92,10 @@ class Configuration(Frozen):
         lines = (f"{name}: {text}" for name, text in assumed.items() if text)
         return [*self.bounds, *(Caveat(CaveatKind.ASSUMPTION, line) for line in lines)]
 
+    def list_component_assumptions(self) -> list[str]:
+        """Return the texts of those caveats that say what component instances assume."""
+        return [f"{heading}: {text}" for heading, text in self._describe_instances()]
+
     def group_assumptions(self) -> dict[str, list[str]]:
         """Return the assumptions of each component instance."""
         by_instance: dict[str, list[str]] = {}
@@ -124,7 +128,15 @@ class Configuration(Frozen):
         return {name: text for name, text in parts.items() if text}
 
     def _describe_assumptions(self) -> Iterator[tuple[str, str]]:
-        """Yield a heading and a text for each group of instances that assume the same, and for isolation."""
+        """Yield a heading and a text for what the instances assume, and for isolation."""
+        yield from self._describe_instances()
+        if self.serial_handlers:
+            handlers = ", ".join(self.serial_handlers)
+            remedy = "to let transactions overlap there, write `on[2]` or `timeout[2]`, or raise `WORKERS`"
+            yield "isolation assumes", f"each node runs {handlers} once at a time ({remedy})"
+
+    def _describe_instances(self) -> Iterator[tuple[str, str]]:
+        """Yield a heading and a text for each group of instances that assume the same."""
         groups: dict[str, list[str]] = {}  # such as the tables of one database
         for instance, texts in self.group_assumptions().items():
             relevant = (self._omit_uncalled(instance, text) for text in texts)
@@ -132,10 +144,6 @@ class Configuration(Frozen):
         for text, instances in groups.items():
             verb = "assumes" if len(instances) == 1 else "assume"
             yield f"{', '.join(instances)} {verb}", text
-        if self.serial_handlers:
-            handlers = ", ".join(self.serial_handlers)
-            remedy = "to let transactions overlap there, write `on[2]` or `timeout[2]`, or raise `WORKERS`"
-            yield "isolation assumes", f"each node runs {handlers} once at a time ({remedy})"
 
     def _omit_uncalled(self, instance: str, assumption: str) -> str:
         """Shorten a component's assumption by its clauses about procedures that the spec never calls.

@@ -21,7 +21,7 @@ from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.reports.cases import Finding
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import brief
-from dsmc.reports.expectations import find_evidence, is_told_by_run
+from dsmc.reports.expectations import find_evidence, is_told_by_run, may_be_misrecorded
 from dsmc.reports.guarantees import map_parts, rename_parts
 from dsmc.reports.violations import (
     Violation,
@@ -72,10 +72,16 @@ class FailureTexts:
         else:
             heading += f" ({comparison})"
         advice = [*remarks, *first.advice]
-        if unmet.accepted_by:
+        if unmet.accepted_by and not may_be_misrecorded(self._report, unmet):
             advice.append(f"help: {unmet.describe_acceptance()}")
         first = replace(first, advice=tuple(advice))
         return self._add_runs(replace(finding, violated=first.name), heading, [first, *others])
+
+    def has_shown(self, trace: Trace) -> bool:
+        """Return whether an earlier failure of the model has the same run."""
+        from dsmc.traces.render.text import find_same_run
+
+        return find_same_run(trace, self._printed) is not None
 
     def _is_printed(self, violation: Violation) -> bool:
         """Return whether another check's run only repeats a headline of the model's own check."""

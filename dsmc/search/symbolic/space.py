@@ -30,6 +30,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.backends.symbolic.flow import find_unused_after_init
 from dsmc.backends.symbolic.machine import SymbolicMachine, Values, describe_unsupported
 from dsmc.backends.symbolic.paths import OPEN_QUERY, Explorer, Path, Pruner, UnsupportedError
+from dsmc.base.caveats import MethodNote
 from dsmc.base.source import NOWHERE, Span
 from dsmc.base.work import measure_work
 from dsmc.engine.outcome import Engine, Pump, Run, Statistics
@@ -554,13 +555,14 @@ class SymbolicSpace(StateSpace):
 
     def list_notes(self) -> tuple[str, ...]:
         """Return remarks for the report on anything unusual that has affected the counts."""
-        notes = []
+        notes: list[str] = []
         if self.is_widened:
-            notes.append(_WIDENED)
+            notes.append(MethodNote(_WIDENED))
         if self._restart_reason:
-            notes.append(_STARTED_OVER.format(self._restart_reason))
+            notes.append(MethodNote(_STARTED_OVER.format(self._restart_reason)))
         if names := ", ".join(self.states.shapes.unpermuted):
-            notes.append(f"the symmetry of {names} was not used: it has too many permutations")
+            note = f"the symmetry of {names} was not used: it has too many permutations"
+            notes.append(MethodNote(note))
         return tuple(notes)
 
     @property

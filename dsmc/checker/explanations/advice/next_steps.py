@@ -122,7 +122,7 @@ def _advise_on_properties(report: Report) -> Iterator[str]:
     """Yield the unknown properties that are easier to check alone."""
     unknown = _list_unknown(report)
     if single := _find_less_restricted(report.system, unknown):
-        yield f"check {single} alone, which allows more reductions: -p {single}"
+        yield f"check {single} alone, which needs fewer states: -p {single}"
     temporal = next((p for p in unknown if isinstance(p, y.Temporal)), None)
     if temporal and any(isinstance(p, y.Invariant) for p in unknown):
         yield f"check liveness alone, so that it does not wait for safety: -p {temporal.name}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from dsmc.base.caveats import MethodNote
 from dsmc.checker.explanations.advice.remedies import fit_to_source
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import Aim
@@ -44,10 +45,11 @@ def explain_refusals(report: Report) -> list[str]:
     partly_applied = {
         SWITCHES[name].needs for name in report.statistics.applied if name in SWITCHES
     }
-    notes = []
+    notes: list[str] = []
     for declined in _rank_refusals(report):
         extent = "not reduced fully" if declined.switch in partly_applied else "not reduced"
-        notes.append(f"{extent} by {SWITCHES[declined.switch].title}: {declined.describe()}")
+        title = SWITCHES[declined.switch].title
+        notes.append(MethodNote(f"{extent} by {title}: {declined.describe()}"))
     return notes
 
 
@@ -62,7 +64,7 @@ def advise_on_refusals(report: Report) -> Iterator[str]:
         is_last_obstacle = remedies == {declined.remedy}
         if is_last_obstacle and declined.remedy not in (*_OTHER_CHECKS, Remedy.NONE):
             place = f", see {declined.file}:{declined.line}" if declined.file else ""
-            yield f"to reduce by {SWITCHES[declined.switch].title}{place}: {declined.remedy.value}"
+            yield f"to shrink the search{place}: {declined.remedy.value}"
 
 
 def _rank_refusals(report: Report) -> list[Declined]:
