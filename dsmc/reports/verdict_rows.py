@@ -14,13 +14,14 @@ import click
 from dsmc.base.frozen import replace
 from dsmc.base.plurals import many
 from dsmc.checker.expectations import is_ruled_out, list_unmentioned
+from dsmc.checker.ledger import is_witness
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.clauses.inference import judge_clauses
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.prelude.assertions import limits_calls
 from dsmc.frontend.typecheck.models import ExpectProperty
-from dsmc.ir.system import Assertion, Law
+from dsmc.ir.system import Assertion
 from dsmc.reports.clauses import list_clause_rows, needs_clause_rows
 from dsmc.reports.consequences import fails_before_rest
 from dsmc.reports.document import Cell, build_cell, is_internal, is_listed, name_property
@@ -142,9 +143,10 @@ class VerdictRows:
         return failed.result is not part
 
     def _build_cell(self, result: Result) -> Cell:
-        is_proof = result.verdict is Verdict.HOLDS and result.trace is None
-        if is_proof and self._omits_methods and not isinstance(result.prop, Law):
-            result = replace(result, note="; ".join(result.assumptions))
+        is_proof = result.verdict is Verdict.HOLDS and not is_witness(result.prop)
+        names_method = is_proof and result.note != "; ".join(result.assumptions)
+        if names_method and self._omits_methods:
+            result = replace(result, note="; ".join(("proved", *result.assumptions)))
         return build_cell(result, expected=is_ruled_out(self._report.job, result))
 
     def _find_failed_part(self, result: Result) -> FailedPart | None:

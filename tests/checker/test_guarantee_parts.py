@@ -85,7 +85,7 @@ def test_a_simulation_does_not_warn_of_an_unknown_part(run_dsmc, spec):
     text = SAGA.format(guarantee="exactly_once(b)", bank="", lines=ONCE)
     text = text.replace("faults { lose at most 1 }", "")
     output = run_dsmc("simulate", spec(text), "--runs", 3, "--engine", "python").output
-    assert "exactly_once_at_rest  unknown" in output
+    assert "exactly_once  unknown" in output
     assert "covers it" not in output
 
 

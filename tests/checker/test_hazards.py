@@ -85,7 +85,9 @@ def test_every_command_reports_a_timelock_and_an_impossible_fault(run, spec, com
     text = LEASE + "faults { lose Ping at most 1 }\nmodel m { expect all hold }"
     output = run(command, spec(text), "one_leader")
     assert "error[D813]" in output
-    assert "error[D816]" in output
+    # A simulation has no `holds` for this doubt to take back.
+    level = "warning" if command.startswith("simulate") else "error"
+    assert f"{level}[D816]" in output
 
 
 @pytest.mark.not_in_ci("cap", "mutate", "selfcheck")

@@ -13,6 +13,7 @@ from dsmc.checker.api import check
 from dsmc.checker.run.incidents import STRICT
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.commands.check import report_text
+from dsmc.traces.formats import Detail
 from tests.support.common import ROOT
 from tests.support.invariants import exhaust_memory_share, prove_at_once
 from tests.support.proofs import LOCK
@@ -34,7 +35,8 @@ def list_proofs(report):
 
 def test_the_proof_ends_the_search(spec):
     report = check_text(spec, LARGE)
-    assert f"exclusive  holds ({NOTE}" in click.unstyle(report_text(report))
+    assert "exclusive  holds (proved)" in click.unstyle(report_text(report))
+    assert f"holds ({NOTE}" in click.unstyle(report_text(report, detail=Detail.FULL))
     assert list_proofs(report) == ["proved exclusive, no_range_error"]
     assert (report.statistics.complete, report.statistics.stopped) == (False, "")
 

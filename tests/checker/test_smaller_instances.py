@@ -90,7 +90,7 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(run, spec):
 
 
 def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(run, spec):
-    output = run(spec(DIGITS + DEEP), *FLAGS).output
+    output = run(spec(DIGITS + DEEP), *FLAGS, "--detail", "full").output
     counts = re.search(r"DIGITS from 1 to 2 multiplies the states by 5  \((\d+) to (\d+),", output)
     assert int(counts[2]) == 5 * int(counts[1])
     assert "start from a decided instance" not in output

@@ -141,11 +141,12 @@ def test_no_model_hides_a_counterexample_of_a_smaller_instance(run_dsmc, spec):
 
 
 def test_simulation_is_advised_with_many_runs_and_not_for_stuck_states(run_dsmc, spec):
-    assert "--scheduler swarm --runs 100000" in run_dsmc("check", spec(DIGITS), *LIMIT).stdout
+    flags = (*LIMIT, "--detail", "full")
+    assert "--scheduler swarm --runs 100000" in run_dsmc("check", spec(DIGITS), *flags).stdout
 
     stuck = DIGITS.replace("invariant deep", "never stuck deep").replace("< 20", ">= 0")
     stuck = stuck.replace("action raise", "fair action raise")
-    output = run_dsmc("check", spec(stuck.replace(">= 0", "== 4 * DIGITS")), *LIMIT).stdout
+    output = run_dsmc("check", spec(stuck.replace(">= 0", "== 4 * DIGITS")), *flags).stdout
     assert "to try next" in output
     assert "dsmc simulate" not in output
 

@@ -17,6 +17,7 @@ from dsmc.checker.results import LogEntry
 from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
+from dsmc.traces.formats import Detail
 
 COUNTERS = """role A[2] { var n: 0..9 = 0; fair action up when n < 9 { n += 1 } }
 invariant low { A.1.n < 10 }
@@ -46,7 +47,8 @@ def test_side_work_keeps_the_time_of_its_own_searches(monkeypatch):
 def test_every_unknown_result_accounts_for_its_time(spec, options, activity):
     report = check(*load(spec(COUNTERS)), options)
     assert activity in as_data(report)["time_spent"]
-    assert re.search(r"time: \d+\.\d\d s, with \d+\.\d\d s [a-z ]+ing", report_text(report))
+    text = report_text(report, detail=Detail.FULL)
+    assert re.search(r"time: \d+\.\d\d s, with \d+\.\d\d s [a-z ]+ing", text)
 
 
 @pytest.mark.parametrize("first", [False, True])

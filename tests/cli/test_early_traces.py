@@ -1,5 +1,6 @@
 """A verdict is announced before it is explained, and the explanation does not depend on when."""
 
+import re
 import threading
 from unittest.mock import Mock
 
@@ -73,8 +74,9 @@ def test_a_slow_check_prints_and_saves_what_a_fast_and_a_cached_one_do(
         printed = run_dsmc(*args).stdout
         (saved,) = tmp_path.glob("out/*/both.txt")
         _, steps, _ = saved.read_text().split("\n\n")
-        assert steps in printed
-        return printed.split("states;")[0]
+        numbered = re.compile(r"(?m)^ +\d+ +Writer\.\d")
+        assert numbered.findall(printed) == numbered.findall(steps) != []
+        return printed.split("states;")[0], steps
 
     monkeypatch.setenv("DSMC_CACHE", str(tmp_path / "cache"))
     fast, cached = run(), run()
@@ -87,7 +89,7 @@ def test_a_slow_check_prints_and_saves_what_a_fast_and_a_cached_one_do(
     )
     assert run("--no-cache") == fast == cached
     assert printed.is_set()
-    assert fast.count("race on x") == 1
+    assert fast[0].count("race on x") == 1
 
 
 @pytest.mark.parametrize("stop", [KeyboardInterrupt(), LimitReached("time", 1)])

@@ -19,6 +19,7 @@ from dsmc.cli.process.progress_line import join_fields, list_figures
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text
+from dsmc.traces.formats import Detail
 from tests.support.specs import TWO_COUNTERS
 
 
@@ -200,6 +201,6 @@ def test_the_line_says_when_the_time_limit_is_reached():
 def test_the_time_of_a_search_is_told_from_the_limit_of_the_check(spec):
     report = dsmc.check(*dsmc.load(spec("var b: bool\ninvariant i { not b }")))
     stopped = replace(report.statistics, complete=False, seconds=2, stopped=time_limit(8))
-    text = report_text(replace(report, statistics=stopped))
+    text = report_text(replace(report, statistics=stopped), detail=Detail.FULL)
     assert "this search took 2.00 s" in text
     assert "the whole check stopped: the limit of 8 seconds" in text

@@ -157,7 +157,7 @@ def test_pytest_refers_to_an_earlier_run(pytester):
 )
 def test_the_run_of_a_consequence_is_omitted(run, text, flags, is_shown):
     output = run(text, f"check {flags}").stdout
-    assert "all_or_compensated_at_rest  violated" in output
+    assert ("all_or_compensated_at_rest  violated" in output) == is_shown
     assert ("in a quiescent state" in output) == is_shown
 
 
@@ -175,7 +175,8 @@ def test_a_run_at_rest_is_omitted_if_it_violates_the_guarantee_on_the_way(run, m
     output = run(text, "check").stdout
     assert announced
     assert not any("quiescent" in trace.headline for trace in filter(None, announced))
-    assert "all_or_compensated_at_rest  violated" in output
+    assert "all_or_compensated  violated" in output
+    assert "_at_rest" not in output
     assert "only because" not in output
     assert output.count("  start\n") == 1
     assert "in a quiescent state" not in output

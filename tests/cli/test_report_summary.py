@@ -15,6 +15,7 @@ from dsmc.ir.labels import label_variable
 from dsmc.reduce.plan import Reductions
 from dsmc.reports.basis import Basis, get_basis
 from dsmc.reports.commands.check import report_text
+from dsmc.traces.formats import Detail
 
 
 @pytest.fixture
@@ -86,8 +87,10 @@ def test_an_unknown_result_gives_advice_first_and_one_bound(run):
     assert "complete to depth" in report_text(report)
     no_claim = replace(report.statistics, complete_depth=0)
     assert "depth" not in report_text(replace(report, statistics=no_claim))
-    explained = report_text(replace(report, explosion=Explosion(0, (), 0, (), ("wait",))))
+    report = replace(report, explosion=Explosion(0, (), 0, (), ("wait",)))
+    explained = report_text(report, detail=Detail.FULL)
     assert re.search(r"(?s)no violation within.*to try next.*sliced away", explained)
+    assert "sliced away" not in report_text(report)
     assert "depth" not in explained
 
 
@@ -125,7 +128,7 @@ role Server {
 def test_a_range_error_is_blamed_only_for_what_it_leaves_unknown(run, prop, reason):
     report = run(RETRY + prop, keep_going=True)
     assert (report.result("no_range_error").word, report.result("p").note) == ("violated", reason)
-    assert ("limit the repeats" in report_text(report)) == (reason == GROWS)
+    assert ("in flight is unbounded" in report_text(report)) == (reason == GROWS)
 
 
 WORK = "action work when n < 2 { n += 1 }"

@@ -97,7 +97,7 @@ def test_exit_code_of_a_limit(spec: Callable[[str], Path], limit: str) -> None:
     out, err = process.communicate(timeout=60)
     assert process.returncode == 3
     assert "in_range        unknown (the limit of" in out
-    assert "transitions" in out
+    assert " states; " in out
     assert not ("complete to depth" in out and "no violation within" in out)
     assert err == ""
 

@@ -144,5 +144,6 @@ def test_a_trace_shows_no_value_that_was_only_tried(run_dsmc, spec):
     move, handler, state = INTERRUPTED["crash in the reply"]
     text = EXCHANGE.format(move=move, handler=handler, faults="crash A", kept=f"not ({state})")
     output = run_dsmc("check", spec(text)).output
-    assert "seen: 0 → 1\n" in output
-    assert "touched: false → true\n" in output
+    changes = output.replace("; ", "\n")
+    assert "seen: 0 → 1\n" in changes
+    assert "touched: false → true\n" in changes

@@ -31,5 +31,5 @@ def test_a_tuple_and_a_map_are_stated_whole(run_dsmc, spec):
 def test_a_timeout_behind_a_partition_is_due_to_that_fault(run_dsmc, spec):
     output = check(run_dsmc, spec(CALL))
     assert "needs: partition" in output
-    assert "no declared fault" not in output
-    assert "no declared fault" in check(run_dsmc, spec(CALL.replace("TIMEOUT = 5", "TIMEOUT = 1")))
+    assert "no fault causes" not in output
+    assert "no fault causes" in check(run_dsmc, spec(CALL.replace("TIMEOUT = 5", "TIMEOUT = 1")))

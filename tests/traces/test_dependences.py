@@ -222,11 +222,11 @@ role Registry { on api.serve(_, _) { return true } }
 faults { lose api.Call at most 1 }
 invariant p { not Owner.missed }""")
     assert "needs: loss" in trace.render()
-    assert "no declared fault" not in trace.render()
+    assert "no fault causes" not in trace.render()
     assert "Owner.attempt" not in map(label_variable, trace.execution.system.variables)
 
 
-def test_a_copy_into_a_tested_variable_is_quoted():
+def test_a_copy_into_a_tested_variable_shows_only_the_change():
     _, rows = draw("""message Limit(v: 1..2)
 role A { on start { send Limit(1) to B } }
 role B { var floor: 1..2 = 2
@@ -234,7 +234,7 @@ role B { var floor: 1..2 = 2
   on Limit(v) { floor := v }
   action fill { if entry + 1 >= floor { entry := 1 } } }
 invariant p { B.entry == 0 }""")
-    assert "`floor := v`" in rows[2]
+    assert rows[2] == "on Limit(v: 1) from A\nfloor: 2 → 1"
 
 
 def test_an_operation_shows_the_argument_that_another_thread_has_changed():

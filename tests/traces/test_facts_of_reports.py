@@ -203,7 +203,7 @@ history b: broadcast<1..1>
 role Host { on start { b.send(1); send Invoke to Mailbox; send Invoke to Mailbox } }
 role Mailbox { on Invoke { b.deliver(1) } }
 guarantee no_duplication(b)""")
-    assert output.count(" Mailbox: delivers 1\n") == 2
+    assert output.count(" Mailbox: delivers 1") == 2
 
 
 def test_the_test_of_a_loop_comes_with_the_last_write_that_it_reads(report):

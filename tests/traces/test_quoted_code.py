@@ -52,11 +52,11 @@ def list_lines(trace):
         ),
         (
             "is_calm() or Solo.1.is_on",
-            "Server.1.n is 2, more than N, and Solo.is_on is false",
+            "Server.1.n is 2, more than N, which is 1, and Solo.is_on is false",
         ),
         (
             "is_calm() or Own.1.pair.1",
-            "Server.1.n is 2, more than N, and Own.pair.1 is false",
+            "Server.1.n is 2, more than N, which is 1, and Own.pair.1 is false",
         ),
     ],
 )
