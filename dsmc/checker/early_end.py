@@ -86,7 +86,8 @@ def _name_unchecked(report: Report) -> list[str]:
         if isinstance(result.prop, Assertion):
             assertions += 1
         elif result.reading:
-            names.append(f"a stricter reading of {result.reading.subject}")
+            subject = result.reading.subject
+            names.append(f"a stricter reading of {guarantees.get(subject, subject)}")
         elif guarantee in unchecked_names:
             names.append(guarantee)
         else:
