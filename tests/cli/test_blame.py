@@ -145,3 +145,17 @@ def test_a_picture_says_that_a_call_has_timed_out_and_that_its_reply_is_discarde
     assert any(label.startswith("times out") for label in labels)
     assert "discarded" in labels
     assert "(discarded" in trace.render("mermaid")
+
+
+def test_a_brief_picture_labels_the_handler_that_ignores_its_message(run):
+    text = """message Open
+    message Job
+    role Boss { on start { send Open to Worker; send Job to Worker } }
+    role Worker {
+      var is_open: bool = false
+      var is_done: bool = false
+      on Open { is_open := true }
+      on Job { if is_open { is_done := true } }
+    }
+    quiescent done { Worker.is_done }"""
+    assert "on Job from Boss; `is_open` is false" in run(text, "--detail", "brief").stdout

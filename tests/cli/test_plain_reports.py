@@ -50,7 +50,12 @@ def test_a_word_for_a_method_or_a_generated_name_is_noticed(spec):
     assert not list_foreign_terms(report)
     assert not list_foreign_terms(replace(report, notes=(MERGED_REMARK,)))
     leaky = replace(report, notes=(f"inner_name: {MERGED_REMARK}",))
-    assert list_foreign_terms(leaky) == ["abstraction", "identical messages", "checked with", "inner_name"]
+    assert list_foreign_terms(leaky) == [
+        "abstraction",
+        "identical messages",
+        "checked with",
+        "inner_name",
+    ]
 
 
 def test_a_guarantee_that_holds_is_one_row(run):
