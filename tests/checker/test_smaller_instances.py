@@ -90,7 +90,7 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(run, spec):
 
 
 def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(run, spec):
-    output = run(spec(DIGITS + DEEP), *FLAGS).output
+    output = run(spec(DIGITS + DEEP), *FLAGS, "--detail", "full").output
     counts = re.search(r"DIGITS from 1 to 2 multiplies the states by 5  \((\d+) to (\d+),", output)
     assert int(counts[2]) == 5 * int(counts[1])
     assert "start from a decided instance" not in output
@@ -480,7 +480,7 @@ quiescent ends {{ side >= 0 }}
     report = check(*load(spec(DIGITS + text)), replace(LIMITED, hunt=False))
     smaller = (SmallerInstance("-D N=1", report.job, (), report.statistics),)
     advice = explain_explosion(replace(report, smaller=smaller)).advice
-    expected = "check linearizable alone, which allows more reductions: -p linearizable"
+    expected = "check linearizable alone, which needs fewer states: -p linearizable"
     assert [line for line in advice if "alone" in line] == [expected] * is_advised
 
 
