@@ -8,8 +8,9 @@ from dsmc.backends.accelerated.leaps import LeapingMachine
 from dsmc.checker.api import check, compile_job, load
 from dsmc.checker.audit import audit_system
 from dsmc.checker.coverage.walks import take_walks
+from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.run.hunts import run_randomly
-from dsmc.engine.outcome import Limits
+from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.engine.simulate import Plan
 from dsmc.reduce.delays.leaping import add_leaps
 from dsmc.search.goal import Goal
@@ -110,7 +111,13 @@ def test_an_audit_refutes_a_claim_behind_a_long_wait(machine):
 
 
 def test_a_hunt_finds_a_violation_behind_a_long_wait(machine):
-    found = run_randomly(machine, Goal(frozenset({0})), 0, Limits(), lambda _: None)
+    found = run_randomly(
+        machine,
+        Goal(frozenset({0})),
+        Attempt(Reason.RANDOM, frozenset({0}), SearchConfig()),
+        Limits(),
+        lambda _: None,
+    )
     validate(machine, 0, found.runs[0])
 
 

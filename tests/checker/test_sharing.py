@@ -6,10 +6,12 @@ from dsmc import Limits, Options, Reductions
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check
+from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run import hunts
 from dsmc.checker.strategies import counterexamples, side_checks
 from dsmc.engine import pumps
+from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.simulate import Plan, simulate
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.interface import Reduced
@@ -316,5 +318,11 @@ def test_no_loss_is_reported_without_a_fault():
 def test_random_runs_end_in_a_system_without_steps(monkeypatch):
     monkeypatch.setattr(hunts, "_MOST_RUNS", 1_000)
     machine = PythonMachine(system_of("spec s\nvar n: 0..1\ninvariant low { n < 1 }"))
-    found = hunts.run_randomly(machine, Goal(frozenset({0})), 0, Limits(), lambda _: None)
+    found = hunts.run_randomly(
+        machine,
+        Goal(frozenset({0})),
+        Attempt(Reason.RANDOM, frozenset({0}), SearchConfig()),
+        Limits(),
+        lambda _: None,
+    )
     assert (found.statistics.transitions, found.statistics.cause) == (0, Cause.ABANDONED)

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.plan import totals
@@ -69,7 +70,7 @@ def retry(
             fallback = _choose_fallback(query, doubt, last.parts)
             weaker = _weaken(weaker, doubt, fallback)
             if fallback.note:
-                notes.append(fallback.note)
+                notes.append(MethodNote(fallback.note))
             if doubt.kind is DoubtKind.RANGE_ERROR:  # the log names the purpose of the next round
                 weaker = replace(weaker, reason=Reason.RANGE_ERROR)
             if doubt.kind is DoubtKind.GROWTH and isinstance(fallback.change, Disable):

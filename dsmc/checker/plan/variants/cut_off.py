@@ -67,7 +67,9 @@ def decide_cut_off(
         if newly_decided:
             combined = combined.remark(MethodNote(f"{', '.join(newly_decided)}: {_NOTE}"))
         if rechecked.reported.evidence.statistics.cause is Cause.ABANDONED:
-            return combined.remark("--property may decide more, because it leaves out observers")
+            return combined.remark(
+                "checking one property at a time, with --property, may decide more"
+            )
     return combined
 
 

@@ -8,6 +8,7 @@ program distinguishes more identical messages, or counts merged sends as steps.
 
 from __future__ import annotations
 
+from dsmc.base.caveats import MethodNote
 from dsmc.base.frozen import replace
 from dsmc.checker.ledger import (
     Ledger,
@@ -108,7 +109,7 @@ def recheck_doubts(variant: PlannedVariant, combined: CombinedEvidence) -> Plan:
         if _has_ended_at_run(combined):
             combined = combined.report_as(finer)
         states = finer.evidence.statistics.states
-        note = f"{', '.join(rechecked)}: checked again with {label}, {states:,} states"
+        note = MethodNote(f"{', '.join(rechecked)}: checked again with {label}, {states:,} states")
     return replace(combined, notes=(*combined.notes, note)) if note else combined
 
 
