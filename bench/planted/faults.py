@@ -256,16 +256,8 @@ CHOSEN_BLIND = {
         "reduce/test_byzantine.py::test_correct_runs_are_left_out_only_if_a_spare_node_can_turn",
         Edit("reduce.byzantine", "self._survives_turn(prop)", "True"),
     ),
-    "side checks: faults do not matter": Fault(
-        "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[side]",
-        Edit(
-            "checker.strategies.side_checks",
-            "self._variant.select(group)",
-            "replace(self._variant, program=replace(self._variant.program, faults=())).select(group)",
-        ),
-    ),
     "smaller instances: their verdicts carry over": Fault(
-        "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts[smaller]",
+        "project/test_generator.py::test_checks_beside_the_search_keep_the_verdicts",
         Edit(
             "checker.explanations.smaller.trials",
             "self.confirmed.add(instance)",

@@ -190,16 +190,6 @@ MECHANISMS = (
         "smaller instances", {"dsmc.checker.api.Schedule": lambda *_: None}, _MUTEX, states=500_000
     ),
     Mechanism(
-        "fewer properties",
-        {"dsmc.checker.strategies.side_checks.list_groups": lambda *_: []},
-        Case(
-            "resting_paxos",
-            _BENCH / "side_work/resting_paxos.dsm",
-            body="const BALLOTS = 3; const SLOTS = 2",
-        ),
-        states=1_000_000,
-    ),
-    Mechanism(
         "FIFO links as unordered",
         {"dsmc.checker.plan.unordered.collects_from_queues": lambda *_: False},
         Case(
@@ -241,7 +231,7 @@ MECHANISMS = (
         {"dsmc.checker.strategies.stuck.driver.Driver.follow_guesses": lambda *_: None},
         _TURN_GOSSIP,
     ),
-    Mechanism("turns for stuck states", _unschedule(SideWorkKind.APART), _TURN_GOSSIP),
+    Mechanism("turns for stuck states", _unschedule(SideWorkKind.STUCK_STATES), _TURN_GOSSIP),
     Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},

@@ -41,13 +41,10 @@ def check_digits(spec):
     return run
 
 
-def test_fewer_properties_and_smaller_instances_can_be_disabled(check_digits):
-    both = ["easy holds", "full holds with `-D DIGITS=2`"]
-    assert list_verdicts(check_digits(2_000)) == both
+def test_smaller_instances_can_be_disabled(check_digits):
+    assert "full holds with `-D DIGITS=2`" in list_verdicts(check_digits(2_000))
     with disable(BY_NAME["smaller instances"]):
-        assert list_verdicts(check_digits(2_000)) == ["easy holds"]
-        with disable(BY_NAME["fewer properties"]):
-            assert list_verdicts(check_digits(2_000)) == []
+        assert list_verdicts(check_digits(2_000)) == []
 
 
 def test_hunts_can_be_disabled(check_digits, monkeypatch):

@@ -9,19 +9,18 @@ from dsmc.checker.api import check
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.run import hunts
-from dsmc.checker.strategies import counterexamples, side_checks
+from dsmc.checker.strategies import counterexamples
 from dsmc.engine import pumps
 from dsmc.engine.outcome import SearchConfig
 from dsmc.engine.simulate import Plan, simulate
 from dsmc.engine.stop import Cause, cause_of
-from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import at_once
 from dsmc.search.goal import Goal
 from dsmc.traces.explanation import turning_point
 from dsmc.traces.minimal import budget
 from tests.support.common import system_of
 from tests.support.generator import load_text
-from tests.support.hunts import run_at_once, switch_off
+from tests.support.hunts import switch_off
 
 RESEND = """spec resend
 message Ping
@@ -135,7 +134,7 @@ def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, f
     monkeypatch.setattr("dsmc.checker.run.bursts.Bursts.is_due", is_due)
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
     monkeypatch.setattr("dsmc.checker.countdown.SMALL_WORK", 0)
-    switch_off(monkeypatch, SideWorkKind.APART, SideWorkKind.HUNTS, SideWorkKind.SMALLER)
+    switch_off(monkeypatch, SideWorkKind.STUCK_STATES, SideWorkKind.HUNTS, SideWorkKind.SMALLER)
     monkeypatch.setattr(pumps, "ENOUGH", 1_000)
     reductions = replace(EARLY.reductions, saturation=False)
     options = replace(EARLY, reductions=reductions, first=first, limits=Limits(500_000))
@@ -147,89 +146,6 @@ def test_an_abstraction_is_paused_for_random_runs_of_the_original(monkeypatch, f
     assert [need.text for need in result.trace.needs] == ["needs no fault"]
     assert list_variants(report)[:2] == ["", "identical messages merged"]
     assert not announced[0].trace.needs  # it came before its explanation
-
-
-HARD = """spec hard
-var x: map<0..11, 0..9>
-var lit: bool
-var n: 0..3
-fair action count(i in 0..11) when x[i] < 9 { x[i] := min(x[i] + 1, 9) }
-fair action flip { lit := not lit; n := min(n + 1, 3) }
-invariant easy { n < 4 }
-quiescent full { forall i in 0..11: x[i] == 9 }
-"""
-
-
-@pytest.mark.parametrize("in_pause", [False, True])
-def test_a_hard_property_does_not_cost_another_its_verdict(monkeypatch, in_pause):
-    if in_pause:
-        run_at_once(monkeypatch, SideWorkKind.APART)
-    job = load_text(HARD)
-    options = replace(EARLY, limits=Limits(5_000))
-    report = check(job, options, on_smaller=None)
-    assert [report.result(name).word for name in ("easy", "full")] == ["holds", "unknown"], (
-        report.attempts
-    )
-    assert report.result("no_range_error").word == "unknown"  # no search has covered `full`
-    assert any(note.startswith("easy: checked without the other") for note in report.notes)
-    assert (report.attempts[-1].variant == "") == in_pause
-    assert check(job, replace(options, hunt=False)).result("easy").word == "unknown"
-
-
-def test_a_side_check_announces_no_proof_of_no_range_error():
-    options = replace(EARLY, limits=Limits(5_000), properties=("easy", "full", "no_range_error"))
-    report = check(load_text(HARD), options, announce=lambda _: None, on_smaller=None)
-    assert [result.word for result in report.results] == ["holds", "unknown", "unknown"]
-
-
-def test_a_range_error_that_only_a_side_check_finds_is_reported(monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.APART)
-    text = """spec deep
-    var x: map<0..11, 0..9>
-    var n: 0..40
-    action count(i in 0..11) when x[i] < 9 { x[i] := min(x[i] + 1, 9) }
-    action up when n < 40 { n += 1 }
-    action bad when n == 20 { n := n + 30 }
-    reachable top { n == 40 }
-    transition small { sum(x[i] for i in 0..11) < 8 }
-    """
-    report = check(load_text(text), replace(EARLY, minimise=False), on_smaller=None)
-    assert report.result("no_range_error").word == "violated"
-
-
-def test_an_announced_proof_survives_a_range_error_in_another_observer(monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.APART)
-    text = """history h: register<0..1>
-    role A[3] {
-      var n: 0..20 = 0
-      action write when n < 20 { n += 1; begin h.write(n mod 2); if n < 19 { end h.write } }
-    }
-    var lit: bool
-    guarantee linearizable(h)
-    invariant easy { not lit }
-    """
-    announced, reductions = [], replace(EARLY.reductions, symmetry=False, subsystems=False)
-    options = replace(EARLY, reductions=reductions, minimise=False)
-    report = check(load_text(text), options, announce=announced.append, on_smaller=None)
-    assert report.result("no_range_error").word == "violated"
-    assert {result.word for result in announced if result.name == "easy"} == {"holds"}
-    assert report.result("easy").word == "holds"
-
-
-def test_the_groups_leave_out_each_kind_of_hard_property():
-    system = system_of(
-        "spec s\nhistory h: register<0..1> = 0\n"
-        "role C { var n: 0..1; action w { begin h.write(1); end h.write; n := 1 } }\n"
-        "guarantee linearizable(h)\ninvariant plain { C.1.n < 2 }\n"
-        "quiescent rests { C.1.n == 1 }\neventually live { C.1.n == 1 }"
-    )
-    names = frozenset(prop.name for prop in system.properties)
-    assert side_checks.list_groups(system, Reduced(system), names) == [
-        {"linearizable", "plain"},
-        {"plain", "rests"},
-        {"plain"},
-        {"live"},
-    ]
 
 
 def test_postponed_faults_strike_late_in_a_run():

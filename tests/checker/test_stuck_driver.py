@@ -164,7 +164,7 @@ never stuck agree { Source.version in Copy.seen }
 
 
 def test_a_stuck_state_ends_a_long_check_at_rest(job, monkeypatch):
-    run_at_once(monkeypatch, SideWorkKind.APART, first=0.01)
+    run_at_once(monkeypatch, SideWorkKind.STUCK_STATES, first=0.01)
     monkeypatch.setattr("dsmc.checker.strategies.stuck.search._FIRST_GRAPH_WORK", 0.01)
     options = Options(threads=1, minimise=False, limits=Limits(states=300_000))
     report = check(job(FREEZING_GOSSIP), options, on_smaller=None)

@@ -65,7 +65,7 @@ def test_violation_is_announced_during_the_search(engine, reduces, spec, monkeyp
 def test_safety_is_announced_before_liveness(spec, monkeypatch):
     path = spec(TWO_COUNTERS.replace("action", "fair action") + "eventually top { x + y == 198 }")
     events, _ = list_events(
-        path, monkeypatch, reductions=dsmc.Reductions(after=0, quiescence=False)
+        path, monkeypatch, keep_going=True, reductions=dsmc.Reductions(after=0, quiescence=False)
     )
     assert events.index("deep holds") < events.index("LIVENESS") < events.index("top holds")
 

@@ -14,7 +14,6 @@ DISAGREEMENTS = [
     ("internal-errors", "fifo_saga"),
     ("idle-edit", "hidden_timer"),
     ("property", "observer_selection"),
-    ("side-check", "observer_side_check"),
     ("resume", "observer_side_check"),
     ("cache", "cache_label"),
     ("cache", "cache_first_violation"),

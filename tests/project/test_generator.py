@@ -279,21 +279,13 @@ quiescent full { A.1.up implies A.1.n == A.1.m }
 """
 
 
-@pytest.mark.parametrize("option", ["side", "smaller"])
-def test_checks_beside_the_search_keep_the_verdicts(option):
-    assert find_failure(LATE_VIOLATION, Way("reduced", (option, "no-slices"))) is None
+def test_checks_beside_the_search_keep_the_verdicts():
+    assert find_failure(LATE_VIOLATION, Way("reduced", ("smaller", "no-slices"))) is None
 
 
-@pytest.mark.parametrize(
-    ("option", "name"),
-    [
-        ("side", "side checks: faults do not matter"),
-        ("smaller", "smaller instances: their verdicts carry over"),
-    ],
-)
-def test_a_planted_fault_beside_the_search_is_caught(option, name):
-    way = Way("reduced", (option, "no-slices"))
-    with plant(PLANTED[name].edits):
+def test_a_planted_fault_beside_the_search_is_caught():
+    way = Way("reduced", ("smaller", "no-slices"))
+    with plant(PLANTED["smaller instances: their verdicts carry over"].edits):
         assert find_failure(LATE_VIOLATION, way).kind == "verdict of Invariant"
 
 

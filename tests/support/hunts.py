@@ -8,10 +8,6 @@ from dsmc.checker.plan.schedule import SideWorkKind
 #: For each kind, the values with which its tasks apply in any pause.
 _THRESHOLDS = {
     SideWorkKind.SMALLER: {"plan.side_work.HOPELESS": ((0, 0),)},
-    SideWorkKind.APART: {
-        "strategies.side_checks._STUCK_START": 0,
-        "strategies.side_checks._LONG_WORK": 0,
-    },
     SideWorkKind.HUNTS: {"plan.hunts._LONG_WORK": 0},
     SideWorkKind.PROOF: {"plan.side_work.HOPELESS": ((0, 0),)},
     SideWorkKind.ZONES: {"plan.zones._is_fragmented": lambda _: True},

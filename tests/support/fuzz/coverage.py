@@ -31,9 +31,8 @@ _PHRASES = {
     "liveness": "liveness:",
     "unordered network": "checked on the unordered network",
     "merged messages": "merges identical messages",
-    "side check verdicts": "checked without the other properties",
 }
-REDUCTIONS = (*SWITCHES, "side checks", "smaller instances", "absent messages", *_PHRASES)
+REDUCTIONS = (*SWITCHES, "smaller instances", "absent messages", *_PHRASES)
 
 
 def list_constructs(exempt=_NOT_PROTOCOL):
@@ -87,7 +86,6 @@ def find_reductions(report):
     said = "\n".join([*report.notes, *(search.reductions for search in searches)])
     found = {switch for search in searches for switch in search.applied}
     found |= {"quiescence" for a in report.attempts if a.variant.endswith("as quiescence")}
-    found |= {"side checks" for a in report.attempts if a.variant.endswith(" alone")}
     found |= {"smaller instances" for a in report.attempts if a.reason == "smaller"}
     found |= {"absent messages" for a in report.attempts if a.leftover_messages}
     return found | {name for name, phrase in _PHRASES.items() if phrase in said}

@@ -155,8 +155,6 @@ def _draw_ways(rng, shape, reference):
         yield Way("prove")
     if not system.observers and rng.random() < 0.3:
         yield Way("encoding")
-    if rng.random() < 0.2:
-        yield Way("reduced", ("side",))
     if has_integer_choice(system) or rng.random() < 0.1:
         yield from (Way("symbolic"), Way("handles"))
     if needs_c or rng.random() < 0.25:

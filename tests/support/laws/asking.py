@@ -62,25 +62,6 @@ def select_property(subject, rng):
         yield from compare_needs(subject.ordinary_report, report, f"-p {name}")
 
 
-def force_side_checks(subject, _):
-    """Side checks separate the properties about progress or histories from the others."""
-    system, announced = subject.report.system, []
-    has_groups = system.observers or any(isinstance(p, Temporal) for p in system.properties)
-    if not has_groups or len(subject.verdicts) < 3 or _count_states(subject) < _LEAST_STATES:
-        return
-    # Side checks run only beside a reduced search, which a small spec does not reach by default.
-    options = replace(_IN_C, reductions=replace(_IN_C.reductions, after=0))
-    with force_pauses(side_checks=True):
-        report = check(
-            strip_model(subject.job), options, announce=announced.append, on_smaller=None
-        )
-    if not any(attempt.variant.endswith(" alone") for attempt in report.attempts):
-        yield skip("no side check ran")
-        return
-    yield from _confirm_results(subject.report, announced, "as announced after a side check")
-    yield from _confirm_report(subject, report, "after a side check")
-
-
 def _count_states(subject):
     return subject.report.statistics.states
 
@@ -142,7 +123,7 @@ def check_smaller_instances(subject, _):
         return
     sized = Subject(replace_field(subject.spec, text=name_sizes(subject.text)), subject.folder)
     options, instances = replace(_IN_C, limits=Limits(states=states // 3), minimise=False), []
-    with force_pauses(side_checks=False):
+    with force_pauses():
         report = check(strip_model(sized.job), options, on_smaller=instances.append)
     decided = [result for result in report.results if result.verdict.value != "unknown"]
     yield from _confirm_results(subject.report, decided, "beside smaller instances")
@@ -164,12 +145,6 @@ LAWS = (
     ),
     Law(
         "property", "A property that is checked alone keeps its verdict.", select_property, rate=0.1
-    ),
-    Law(
-        "side-check",
-        "Checking groups of properties on the side changes no verdict.",
-        force_side_checks,
-        rate=0.04,
     ),
     Law(
         "checkpoint",
