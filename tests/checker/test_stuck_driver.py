@@ -6,7 +6,7 @@ import pytest
 
 from dsmc import Limits, Options, load
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check, compile_job, program_of
+from dsmc.checker.api import check, check_design, compile_job, program_of
 from dsmc.checker.ledger import Proved
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.plan.schedule import SideWorkKind
@@ -172,6 +172,43 @@ def test_a_stuck_state_ends_a_long_check_at_rest(job, monkeypatch):
     assert (result.word, result.shortest) == ("violated", False)
     assert not report.is_limited
     assert report.attempts[-1].reason != "stuck"
+
+
+#: The client resends until it has the answer, which a forgetful server gives only once.
+ANSWERS_ONCE = """const FORGETS = true
+message Ask
+message Answer
+role Client {
+  var done: bool = false
+  timeout ask when not done { send Ask to Server }
+  on Answer { done := true }
+}
+role Server {
+  var has_answered: bool = false
+  on Ask { if not (FORGETS and has_answered) { has_answered := true; reply Answer } }
+}
+faults { lose at most 1 }
+never stuck finishes { Client.done }
+"""
+
+
+@pytest.mark.parametrize("forgets", ["true", "false"])
+def test_random_runs_find_a_stuck_state_only_where_there_is_one(job, forgets):
+    driver, log = make_driver(job(ANSWERS_ONCE.replace("= true\n", f"= {forgets}\n", 1)))
+    driver.merge(frozenset({"Ask"}))
+    driver.hunt(1)
+    assert bool(driver.answers["finishes"].counterexample) == (forgets == "true")
+    assert (driver.answers["finishes"].proof, log[-1].description) == (None, "random runs")
+
+
+def test_a_stuck_state_that_is_found_in_a_pause_ends_the_check(job, monkeypatch):
+    run_at_once(monkeypatch, SideWorkKind.STUCK_STATES)
+    monkeypatch.setattr("dsmc.checker.countdown.SMALL_WORK", 0)
+    text = FREEZING_GOSSIP + "no deadlock\n"
+    options = Options(threads=1, minimise=False, limits=Limits(states=300_000))
+    report = check_design(job(text), options, on_smaller=None)
+    assert report.result("agree").word == "violated"
+    assert report.most_states < 300_000
 
 
 def test_a_proof_is_credited_to_the_method_that_decided_it():

@@ -23,7 +23,7 @@ from dsmc.search.goal import Goal
 from dsmc.search.result import SearchResult, Unfinished
 
 #: The length of the random runs, by the hunt's seed. Some bugs need very long runs, but most do not.
-_RUN_LENGTHS = (100, 600, 300)
+_RUN_LENGTHS = (100, 100, 600)
 #: Work is counted in steps, so only this ends a hunt in a slice that has none.
 _MOST_RUNS = 2_000_000
 

@@ -41,7 +41,7 @@ class Artefact(enum.Enum):
 
 
 #: The events of a merged send, each with what it means if that message never arrives.
-_MARKS = {"merge": Artefact.MISSING_ARRIVAL, "join": Artefact.IMPLICIT_LOSS}
+MERGE_MARKS = {"merge": Artefact.MISSING_ARRIVAL, "join": Artefact.IMPLICIT_LOSS}
 #: The states of the cycles that are known to be fair. A lasso keeps its cycle when it is minimised.
 _fair_cycles: WeakKeyDictionary[PythonMachine, set[tuple[State, ...]]] = WeakKeyDictionary()
 
@@ -215,7 +215,7 @@ def _find_artefacts(
     story = [machine.starts[run.states[0]], *(step.events for step in (*steps, *cycle))]
     if any(event.kind == TAKES_MERGED for events in story for event in events):
         yield Artefact.TAKES_MERGED
-    for mark, artefact in _MARKS.items():
+    for mark, artefact in MERGE_MARKS.items():
         is_skipped = is_about_end and arrive_as_one(story, mark)
         if is_skipped or overtakes_merged(machine.system, story, mark, must_arrive=is_about_end):
             yield artefact
@@ -240,7 +240,7 @@ def _find_stuck_artefacts(
     before = story[: point.step + 1]
     return frozenset(
         artefact
-        for mark, artefact in _MARKS.items()
+        for mark, artefact in MERGE_MARKS.items()
         if arrive_as_one(before, mark)
         or overtakes_merged(machine.system, before, mark, must_arrive=True)
         or overtakes_merged(machine.system, story, mark)
@@ -253,7 +253,7 @@ def _ignores_merged_send(machine: PythonMachine, prop: y.Property, run: Run) -> 
     for state in final_states:
         for step in machine.steps_from(state):
             is_ignored = step.target == state and _must_run(prop, step.action)
-            if is_ignored and any(event.kind in _MARKS for event in step.events):
+            if is_ignored and any(event.kind in MERGE_MARKS for event in step.events):
                 return True
     return False
 

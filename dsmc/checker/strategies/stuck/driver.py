@@ -27,6 +27,7 @@ from dsmc.checker.strategies.stuck.counterexamples import (
     get_explorer,
 )
 from dsmc.checker.strategies.stuck.graphs import TOO_WIDE
+from dsmc.checker.strategies.stuck.hunting import guess_by_random_runs
 from dsmc.checker.strategies.stuck.methods import (
     Audit,
     Condition,
@@ -55,6 +56,9 @@ LABEL = "stuck states"
 _SHARE_WITHOUT_LOOP = 0.75
 #: The work of the reference engine for one state, when it confirms a guess.
 _CONFIRMING_WORK = 0.0002
+#: The random runs for one unit of work. A run that seems stuck is rare, and may use several units more.
+_RUNS_PER_WORK = 160
+_CONFIRMING_FACTOR = 6
 
 
 class Proof(NamedTuple):
@@ -181,22 +185,33 @@ class Driver:
         That is only a try, so it leaves the budget of the methods as it is.
         """
         for name in self.open:
-            guesses = self._guesses.pop(name, None)
-            # Such a run is seldom a shortest one, which is what an `expect` line counts.
-            if guesses is None or list_expected_lengths(self._check.job, name):
-                continue
-            began = measure_cost()
-            try:
-                found = self._confirm_guesses(name, guesses, min(work, self._budget))
-            except ReductionError as error:
-                self._check.runner.add_warning(warn(error.doubt))
-                found = None
-            cost = measure_cost(began)
-            if found:
-                self._record_counterexample(name, found._replace(is_shortest=False))
-                self._log("trapped states", cost, decided=(name,), summary="one is stuck")
-            else:
-                self._log("trapped states", cost, summary="none is confirmed")
+            if (guesses := self._guesses.pop(name, None)) is not None:
+                self._follow(name, guesses, work, "trapped states")
+
+    def hunt(self, work: float) -> None:
+        """Look for a stuck state at the end of random runs, as many as some work pays for."""
+        runs = math.ceil(_RUNS_PER_WORK * work)
+        for name in self.open:
+            guesses = guess_by_random_runs(self._check.job, self.setting.abstraction, name, runs)
+            self._follow(name, guesses, _CONFIRMING_FACTOR * work, "random runs")
+
+    def _follow(self, name: str, guesses: Iterable[Suspect], work: float, description: str) -> None:
+        """Record and log the first guess that is stuck, if there is one."""
+        # Such a run is seldom a shortest one, which is what an `expect` line counts.
+        if list_expected_lengths(self._check.job, name):
+            return
+        began = measure_cost()
+        try:
+            found = self._confirm_guesses(name, guesses, min(work, self._budget))
+        except ReductionError as error:
+            self._check.runner.add_warning(warn(error.doubt))
+            found = None
+        cost = measure_cost(began)
+        if found:
+            self._record_counterexample(name, found._replace(is_shortest=False))
+            self._log(description, cost, decided=(name,), summary="one is stuck")
+        else:
+            self._log(description, cost, summary="none is confirmed")
 
     def _confirm_guesses(
         self, name: str, guesses: Iterable[Suspect], work: float
@@ -344,6 +359,7 @@ class Driver:
             aim=Aim.STUCK_STATES,
         )
         self._check.runner.log.append(entry)
+        self._check.runner.explaining.total += cost.work
 
 
 def _choose_doubt(outcome: Outcome, unmet: str) -> str:
