@@ -86,7 +86,7 @@ def test_a_proof_in_a_smaller_instance_leaves_the_verdict_unknown(run, spec):
     factors = [(one["name"], one["factor"], one["exact"]) for one in report["growth"]]
     assert factors == [("DIGITS", 5, True), ("SIDE", 1.5, True)]
     advice = report["explosion"]["advice"][0]
-    assert advice == "lower DIGITS: from 1 to 2 it multiplies the states by 5"
+    assert advice == "lower DIGITS"
 
 
 def test_a_factor_has_its_own_counts_and_no_advice_is_given_twice(run, spec):
@@ -270,7 +270,7 @@ def test_unmeasured_constants_are_advised_before_faults(spec):
     report = replace(report, smaller=smaller, growth=(crash,), unmeasured=("N", "OPS"))
     assert explain_explosion(report).advice[:2] == (
         "lower N or OPS",
-        "lower `crash A`: from 0 to 1 it multiplies the states by 2.7",
+        "lower `crash A`",
     )
 
 
@@ -284,7 +284,7 @@ invariant any { forall w in Worker: w.last <= 2 }
 
 def test_a_default_of_a_component_that_multiplies_the_states_is_named(spec):
     report = check(*load(spec(QUEUES)), LIMITED)
-    assert report.explosion.advice[1].startswith("lower jobs.TIMEOUTS: from 0 to 1 it multiplies")
+    assert report.explosion.advice[1].startswith("lower jobs.TIMEOUTS")
 
 
 def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypatch):

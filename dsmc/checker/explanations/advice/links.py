@@ -28,9 +28,12 @@ def advise_on_links(report: Report, parts: Sequence[StatePart]) -> Iterator[str]
         heartbeats = part.waiting_kinds & list_repeated_kinds(program)
         kinds = _add_neighbours(report.system, heartbeats)
         if heartbeats and all(_may_be_synchronous(program, kind) for kind in kinds):
+            reason = (
+                ", since they share a link and must stay in order" if kinds != heartbeats else ""
+            )
             yield (
                 f"old {_quote(heartbeats)} messages wait on their way from {part.link.sender}"
-                f" to {part.link.receiver}: declare {_quote(kinds)} `synchronous`;"
+                f" to {part.link.receiver}: declare {_quote(kinds)} `synchronous`{reason};"
                 " that leaves out the runs in which they are delayed"
             )
             return

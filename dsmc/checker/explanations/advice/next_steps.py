@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import math
 import re
 import shlex
 from collections.abc import Callable, Iterator, Sequence
@@ -33,8 +32,6 @@ _MOST_HINTS = 3
 _LARGE_SHARE = 1 / 3
 #: A smaller factor is not worth advice.
 _LEAST_GAIN = 1.2
-#: The gain of a symmetry of more names is not worth stating.
-_MOST_NAMES = 8
 #: Some bugs of real designs show only after tens of thousands of random runs.
 _ADVISED_RUNS = 100_000
 
@@ -188,12 +185,8 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
         places = {(r.span.source.name, r.span.line) for r in fixable if r.type.name == name}
         if len(places) > 1:
             continue
-        line = f" (line {reason.span.line})" if reason.span.source.name else ""
-        size = reason.type.size
-        gain = (
-            f"; gains a factor of at most {math.factorial(size):,}" if size <= _MOST_NAMES else ""
-        )
-        yield f"make {name} symmetric: {reason.text}{line}{gain}"
+        line = f"line {reason.span.line}" if reason.span.source.name else "the spec"
+        yield f"make {name} symmetric: {reason.text}; rewrite {line} to treat every {name} alike"
 
 
 def _find_less_restricted(system: y.System, unknown: list[y.Property]) -> str | None:
@@ -227,10 +220,7 @@ def _advise_lowering(report: Report, constants: tuple[str, ...]) -> list[str]:
         for value in report.growth
         if value.factor >= _LEAST_GAIN and value.name not in omitted
     ]
-    lines = [
-        f"lower {value.label}: {value.step} it multiplies the states by {value.text}"
-        for value in growth
-    ]
+    lines = [f"lower {value.label}" for value in growth]
     if unmeasured := [name for name in constants if name not in omitted]:
         first_fault = next((n for n, value in enumerate(growth) if value.fault), len(growth))
         lines.insert(first_fault, f"lower {' or '.join(unmeasured)}")
