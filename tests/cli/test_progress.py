@@ -83,9 +83,9 @@ def test_a_narrow_line_drops_whole_fields():
     fields = list_figures(Progress(1_234_567, 0, 12, 45_678, 100.0), 125, 1 << 30)
     fields |= {"phase": "searching", "model": "模型"}
     assert join_fields(fields, 79) == (
-        "1,234,567 states, depth 12, frontier 45,678, 2 min 5 s, 1,024 MiB, searching"
+        "1,234,567 states in this search, depth 12, 2 min 5 s, 1,024 MiB, searching"
     )
-    for width in range(16, 110):
+    for width in range(31, 110):
         line = join_fields(fields, width)
         assert len(line.replace("模型", "wide")) <= width
         assert line.startswith("1,234,567 states")

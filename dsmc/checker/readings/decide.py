@@ -186,7 +186,7 @@ class _Decider:
         with (
             catch_failed_review("the check of a stricter reading", runner.notice) as caught,
             enforce_limits(self._check.find_options_left().limits),
-            phase("checking stricter readings"),
+            phase("checking stricter forms of what holds"),
             no_overtime(),
         ):
             runner.raise_if_stopped()

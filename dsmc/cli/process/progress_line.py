@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from dsmc.engine.progress import Progress
 
 #: The fields in the order in which a narrow terminal gives them room.
-_IMPORTANCE = ("states", "depth", "time", "note", "phase", "frontier", "memory", "rate", "model")
+_IMPORTANCE = ("states", "depth", "time", "note", "phase", "frontier", "memory", "model")
 
 
 def list_figures(search: Progress | None, elapsed: float, memory: int) -> dict[str, str]:
@@ -19,10 +19,9 @@ def list_figures(search: Progress | None, elapsed: float, memory: int) -> dict[s
     figures = {}
     if search and search.states:
         figures = {
-            "states": many(search.states, "state"),
+            "states": f"{many(search.states, 'state')} in this search",
             "depth": f"depth {search.depth:,}",
             "frontier": f"frontier {search.frontier:,}" if search.frontier else "",
-            "rate": f"{search.states / search.seconds:,.0f} states/s" if search.seconds else "",
         }
     minutes, seconds = divmod(int(elapsed), 60)
     time = f"{minutes} min {seconds} s" if minutes else f"{seconds} s"
