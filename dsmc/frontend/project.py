@@ -89,6 +89,8 @@ class Job(Frozen):
     asked: tuple[AskedProperty, ...] = ()
     #: The expressions of `--show`.
     shown: tuple[str, ...] = ()
+    #: The constants that dsmc has set by itself. Texts for the user leave them out.
+    inferred: frozenset[str] = frozenset()
     #: See `Program`.
     disabled_shortcuts: frozenset[str] = frozenset()
 

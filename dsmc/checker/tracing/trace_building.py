@@ -13,6 +13,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime, require_time
+from dsmc.base.source import COMMAND_LINE
 from dsmc.checker.details.configuration import evaluate_constants, read_configuration
 from dsmc.checker.tracing.recording import LONG_RUN, limit_recording
 from dsmc.checker.tracing.shown_values import add_shown_values
@@ -85,6 +86,10 @@ def explain_run(
             note = f"the search for its causes stopped: {limit}"
     trace = expand_stretches(add_lanes(state_causes(trace)))
     trace = replace(trace, constants=read_configuration(job, evaluate_constants(job)).constants)
+    given = [
+        name.text for name, _ in job.instance.constants if name.span.source.name == COMMAND_LINE
+    ]
+    trace = replace(trace, overridden=tuple(name for name in given if name not in job.inferred))
     trace = add_shown_values(job, machine.system, trace)
     if not note:
         known[key] = trace

@@ -526,6 +526,8 @@ class TraceData(Frozen):
     culprits: tuple[Culprit, ...] = ()
     #: The names and values of the model's constants.
     constants: tuple[tuple[str, str], ...] = ()
+    #: The names of those that the user has set with `-D`.
+    overridden: tuple[str, ...] = ()
     #: Whether the run is of a smaller instance than the requested one. The headline says so too.
     is_in_smaller_instance: bool = False
     #: The facts behind the `causes` and `culprits`.

@@ -76,7 +76,7 @@ def _list_words(prose: Prose) -> list[str]:
 
 
 def describe_constants(trace: TraceData, texts: Collection[str]) -> tuple[str, ...]:
-    """Return a note with the values of the constants that occur in some texts.
+    """Return a note with the values of the constants that `-D` sets, or that occur in some texts.
 
     An imported file writes its constants without the name of the import.
     """
@@ -87,6 +87,6 @@ def describe_constants(trace: TraceData, texts: Collection[str]) -> tuple[str, .
     values = [
         equate(name, value)
         for name, value in trace.constants
-        if name in used or split_qualified(name)[1] in imported
+        if name in used or name in trace.overridden or split_qualified(name)[1] in imported
     ]
     return (Phrase("constants: ", join(", ", values)),) if values else ()

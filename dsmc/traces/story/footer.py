@@ -59,7 +59,11 @@ def list_notes(
     for finding in trace.findings:
         if isinstance(finding, Reversal) and story.has_column:
             stated.update((name, str(value)) for name, value in finding.switch.constants)
-    unstated = tuple(constant for constant in trace.constants if constant not in stated)
+    unstated = tuple(
+        (name, value)
+        for name, value in trace.constants
+        if (name, value) not in stated or name in trace.overridden
+    )
     yield from describe_constants(replace(trace, constants=unstated), [*lines, *trace.reasons])
 
 

@@ -56,7 +56,12 @@ class Trial:
         requested: RunState,
         precedent: Precedent = Precedent(),  # noqa: B008
     ) -> None:
-        self._flags = format_flags(overrides)
+        stated = tuple(
+            setting
+            for setting in overrides.constants
+            if setting.partition("=")[0] not in job.inferred
+        )
+        self._flags = format_flags(Overrides(stated, overrides.faults))
         self._requested = requested
         faults = None if overrides.faults is None else [overrides.faults]
         selected = options.properties or None
