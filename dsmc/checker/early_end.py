@@ -87,7 +87,8 @@ def _name_unchecked(report: Report) -> list[str]:
             assertions += 1
         elif result.reading:
             subject = result.reading.subject
-            names.append(f"a stricter reading of {guarantees.get(subject, subject)}")
+            excused_run = result.reading.reading.describe_run()
+            names.append(f"whether {guarantees.get(subject, subject)} excuses {excused_run}")
         elif guarantee in unchecked_names:
             names.append(guarantee)
         else:

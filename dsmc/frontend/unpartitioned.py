@@ -31,7 +31,7 @@ def describe_kept_links(program: Program) -> str:
     assert split is not None
     never_cut_off = _list_unplaced(program, without_kept_links)
 
-    parts = []
+    nodes_by_scope: dict[str, list[str]] = {}
     for client in split.quorum_clients:
         nodes = [node for node in list_nodes([client.role]) if node in never_cut_off]
         if not (nodes and client.requests):
@@ -40,8 +40,11 @@ def describe_kept_links(program: Program) -> str:
             scope = "overlapping operations, which may share answers"
         else:
             scope = "each operation"
-        parts.append(f"{', '.join(nodes)} (for the first request of {scope})")
-    return "; ".join(parts)
+        nodes_by_scope.setdefault(scope, []).extend(nodes)
+    return "; ".join(
+        f"the first request of {scope}, from {', '.join(nodes)}"
+        for scope, nodes in nodes_by_scope.items()
+    )
 
 
 def _list_partitions(program: Program) -> list[Fault]:

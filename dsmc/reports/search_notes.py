@@ -9,8 +9,10 @@ from dsmc.base.caveats import MethodNote, ObstacleNote
 from dsmc.base.plurals import many
 from dsmc.checker.api import Report
 from dsmc.checker.options import SmallerModel
+from dsmc.checker.results import Result
 from dsmc.engine.outcome import Engine, ReductionList, Verdict
 from dsmc.engine.stop import Cause
+from dsmc.reports.document import is_internal
 from dsmc.reports.symbolic import describe_symbolic
 from dsmc.traces.formats import Detail
 
@@ -98,6 +100,14 @@ def list_search_notes(report: Report, detail: Detail, *, lists_attempts: bool) -
     return [*counts, *advice, "", *notes] if advice else [*notes, *counts]
 
 
+def _name_properties(results: list[Result]) -> str:
+    """List properties as the table does, which only counts the assertions in components."""
+    names = [result.name for result in results if not is_internal(result.prop)]
+    if assertions := len(results) - len(names):
+        names.append(f"{many(assertions, 'assertion')} in components")
+    return ", ".join(names)
+
+
 def advise_on_unknown(report: Report, detail: Detail) -> list[str]:
     """Return what a check with an unknown result has covered, and the next step; at the full level, all."""
     is_full = detail is Detail.FULL
@@ -112,13 +122,13 @@ def advise_on_unknown(report: Report, detail: Detail) -> list[str]:
         needs_help = report.is_limited and report.surprises and not (has_help or report.interrupted)
         return [*notes, _RAISE_LIMIT] if needs_help else notes
 
-    verified: dict[tuple[str, ...], list[str]] = {}
+    verified: dict[tuple[str, ...], list[Result]] = {}
     for result in report.results:
-        verified.setdefault(result.verified, []).append(result.name)
+        verified.setdefault(result.verified, []).append(result)
     sections = {
         "verified": [
-            f"{', '.join(names)}: no violation {'; none '.join(scopes)}"
-            for scopes, names in verified.items()
+            f"{_name_properties(results)}: no violation {'; none '.join(scopes)}"
+            for scopes, results in verified.items()
             if scopes
         ],
     }

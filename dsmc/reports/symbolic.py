@@ -57,8 +57,6 @@ def describe_symbolic(report: Report) -> list[str]:
     parts = [many(statistics.states, "symbolic state")]
     branches = "branch" if statistics.pruned == 1 else "branches"
     parts.append(f"Z3 pruned {statistics.pruned:,} {branches}")
-    if statistics.pruned_by_intervals:
-        parts[-1] += f", intervals {statistics.pruned_by_intervals:,}"
     if choices := list_choices(report.system):
         listed = ", ".join(f"`{name}` in {values}" for name, values in choices)
         heading = "holds for every" if _holds_for_all_values(report) else "wide choices:"

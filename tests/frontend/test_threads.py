@@ -135,7 +135,7 @@ def test_workers_can_be_set_in_a_refinement(spec, checked, line, verdict):
 )
 def test_the_report_says_if_workers_has_no_effect(explained, code, is_assumed):
     assumed = explained(write_race(code)).configuration.group_assumptions()["rpc"]
-    text = "a handler that does not wait is one step, because `WORKERS` is not set"
+    text = "a handler that does not wait is one step (to split it, set the constant `WORKERS`)"
     assert (text in assumed) == is_assumed
 
 

@@ -36,7 +36,7 @@ from dsmc.ir.show import show
 #: A constant with a longer value is given by its definition.
 _LONGEST_VALUE = 80
 UNPARTITIONED = "both sides of a partition reach"
-KEPT_LINKS = "links kept across a partition"
+KEPT_LINKS = "may cross a partition"
 
 
 class MajorityNodes(Frozen):

@@ -39,12 +39,11 @@ def describe(machine: PythonMachine, pump: Pump) -> str:
     said = "; ".join(
         f"`{who!s}` sends {', '.join(dict.fromkeys(what))}" for who, what in sent.items() if what
     )
-    again = "this step" if len(steps) == 1 else f"these {len(steps)} steps"
     copied = _name_copied(steps)
     reason = f", because {copied} may be delivered any number of times" if copied else ""
     return (
-        f"The number of messages in flight is unbounded: {said}. After step {pump.start}, {again} can"
-        f" repeat forever{reason}."
+        f"The number of messages in flight is unbounded: {said}, again and again{reason}."
+        " That is no error, but it can keep the search from ending."
     )
 
 

@@ -115,7 +115,8 @@ def _list_default_counts(items: Sequence[Any], instance: Instance) -> dict[str, 
 
 
 def _assume_one_step(count: ThreadCount) -> ast.Assumption:
-    text = f"a handler that does not wait is one step, because `{count.name.span.text}` is not set"
+    constant = count.name.span.text
+    text = f"a handler that does not wait is one step (to split it, set the constant `{constant}`)"
     return ast.Assumption(ast.Describe(text, (), count.instance), None)
 
 
