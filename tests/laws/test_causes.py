@@ -103,6 +103,6 @@ def test_the_law_rejects_a_replay_in_which_the_caller_only_blocks(monkeypatch):
     monkeypatch.setattr(Replays, "finish", stop)
     job, trace = explain(IGNORED)
     assert (
-        "without the failure in step 2, the run could have avoided this violation" in trace.causes
+        "without the timeout in step 2, the run could have avoided this violation" in trace.causes
     )
     assert list_differences(job, trace) == ["Failure: the thread only blocks"]

@@ -65,7 +65,7 @@ def test_the_report_names_a_failing_statement_and_an_imported_assertion(run_dsmc
         "faults { fail write at most 1 }\ninvariant p { not Db.1.lost }\n"
     )
     output = run_dsmc("check", tmp_path / "s.dsm", "--threads", "1").output
-    assert "needs: `write` throws at Db, or another failure\n" in output
+    assert "needs: `write` throws at Db, or another failure (no such violation" in output
     assert "assert_line_3 (lib.dsm)  holds" in output
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.ir import system as y
 from dsmc.traces.record.code import is_inside, write_statement
+from dsmc.traces.record.components import is_failed_wait
 from dsmc.traces.record.data import AnyTrace, Culprit, TraceData
 from dsmc.traces.record.findings import (
     Cause,
@@ -116,12 +117,14 @@ def label_claim(trace: TraceData, claim: str) -> str:
 
 
 def summarise_needs(trace: TraceData) -> str:
-    """Return one line on the required faults, without the searches that have shown them."""
+    """Return one line on the required faults, shorter than their full texts."""
     has_required = any(need.verdict == "holds" for need in trace.needs)
     claims = []
     for need in trace.needs:
         if not need.restriction:
             claims.append(need.text)
+        elif need.verdict == "holds":
+            claims.append(Phrase(need.claim, f" (no such violation {need.restriction})"))
         elif need.verdict != "violated" or not has_required:
             claims.append(need.claim)
     return join("; ", claims)
@@ -154,7 +157,8 @@ def write_sentence(trace: TraceData, one: Cause) -> str:
             template = "{} overtakes {} in {}: if {} had taken the older item"
             change = fill(template, one.taken, one.overtaken, one.queue, StepRef(one.step))
         case Failure():
-            change = fill("without the failure in {}", StepRef(one.step))
+            failure = "timeout" if is_failed_wait(trace, trace.steps[one.step]) else "failure"
+            change = fill("without the {} in {}", failure, StepRef(one.step))
         case Race():
             place = name_change(trace, describe_value(trace, one.location, 0), None)
             steps = StepRef(one.late), StepRef(one.step)

@@ -142,7 +142,7 @@ class Claim:
         require(taken == [str(older)], "the older item is not taken")
 
     def confirm_failure(self):
-        (number,) = self.read(r"^without the failure in step (\d+),")
+        (number,) = self.read(r"^without the (?:failure|timeout) in step (\d+),")
         failed, moves = self.original[number - 1].step, self.replay(number)
         require(is_failing(failed), "the step has no failure")
         own = [move.step for move in moves if self.is_same_thread(move.step, failed)]

@@ -18,6 +18,7 @@ from dsmc.histories.observing.uncommitted import UncommittedReads
 from dsmc.ir.system import Observer
 from dsmc.traces.explanation.whereabouts import find_whereabouts
 from dsmc.traces.record.causality import find_chain, list_hops
+from dsmc.traces.record.components import is_failed_wait
 from dsmc.traces.record.data import CITED, CULPRIT, AnyTrace, Diagnosis, Message, Tag, TraceData
 from dsmc.traces.record.events import Entry, Story
 from dsmc.traces.record.phrases import Phrase, Prose, StepRef, fill
@@ -48,7 +49,7 @@ def diagnose_events(
     tags = [_tag_entry(trace, entry, cited, culprit) for entry in entries]
 
     missed: list[Message] = []
-    details = _list_advice(observer, observation, entries)
+    details = _list_advice(trace, observer, observation, entries)
     if breach.absent is not None:
         node, label = breach.absent
         workers = [worker for worker, pool in pools.items() if pool == node]
@@ -114,7 +115,7 @@ def _find_breach(
 
 
 def _list_advice(
-    observer: Observer, observation: Observation, entries: Sequence[Entry]
+    trace: TraceData, observer: Observer, observation: Observation, entries: Sequence[Entry]
 ) -> list[str]:
     """Return a sentence on how to record the events, if the violation may come from that alone."""
     checker = numbered(observer).remembers
@@ -128,6 +129,10 @@ def _list_advice(
         return [advice] if is_repeated else []
     if observation.violating is None or not isinstance(checker, AllOrCompensated):
         return []
+    if observation.violating.method == "end" and any(
+        is_failed_wait(trace, step) for step in trace.steps
+    ):
+        return []  # a saga that ends after a timeout has not left out steps on purpose
     advice = checker.advise(observation.memory, observation.violating)
     return [advice] if advice else []
 

@@ -68,7 +68,7 @@ def is_overtaking(scene, newer, older, queue, number):
     return newer in published[published.index(older) :]
 
 
-@CHANGE("without the failure in step {n}")
+@CHANGE("without the failure in step {n}", "without the timeout in step {n}")
 def is_failure(scene, number):
     return any(one.step == number for one in list_findings(scene, f.Failure))
 
