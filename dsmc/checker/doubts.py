@@ -20,7 +20,7 @@ from dsmc.base.diagnostics.severity import Severity
 from dsmc.base.frozen import replace
 from dsmc.base.limits import stop_only_in_phases
 from dsmc.checker.options import Report
-from dsmc.checker.results import Result, Surprise
+from dsmc.checker.results import NO_DOUBT, Result, Surprise
 from dsmc.checker.verdicts import has_counterexample, withhold_vacuous, withhold_verdict
 
 
@@ -86,7 +86,7 @@ def describe_doubts(diagnostics: Iterable[Diagnostic]) -> tuple[Surprise, ...]:
         if doubt.severity is not Severity.WARNING:
             found = f"{doubt.message} ({doubt.code})"
             is_unknown = doubt.severity is Severity.UNKNOWN
-            failures.append(Surprise("no doubt", found, unknown=is_unknown, span=doubt.span))
+            failures.append(Surprise(NO_DOUBT, found, unknown=is_unknown, span=doubt.span))
     return tuple(failures)
 
 

@@ -210,7 +210,7 @@ def test_an_answer_that_was_kept_says_it_too(spec: Callable[[str], Path], tmp_pa
 def test_reports_say_it(spec: Callable[[str], Path]) -> None:
     path = str(spec(COUNTER + "model m { expect all hold }\n"))
     told = CliRunner().invoke(main, ["check", path]).output
-    assert f"implied          unknown (holds, {NEVER_3})" in told
+    assert "implied          unknown (vacuous: `x == 3` was never true)" in told
     assert "add `expect implied vacuous`" in CliRunner().invoke(main, ["test", path]).output
     data = CliRunner().invoke(main, ["check", "--json", path]).output
     assert '"reasons": [\n      "`x == 3` was never true"' in data

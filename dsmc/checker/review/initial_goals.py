@@ -47,11 +47,22 @@ def _find_initial_condition(result: Result) -> x.Expr:
     match result.prop:
         case y.Reachable(_, goal):
             needs_steps = result.shortest and result.steps
-            return x.FALSE if needs_steps else goal
+            return x.FALSE if needs_steps or _starts_without(result, goal) else goal
         case y.Temporal(_, _, formula):
             return simplify(_decide_by_first_state(formula, True))
         case _:
             return x.FALSE
+
+
+def _starts_without(result: Result, goal: x.Expr) -> bool:
+    """Return whether the run of a result begins in a state in which its goal is false."""
+    from dsmc.backends.python.worlds import make_world
+    from dsmc.traces.explanation.why import decide
+
+    trace = result.trace
+    if trace is None or trace.execution is None:
+        return False
+    return decide(goal, make_world(trace.execution.system, trace.states[0]), {}) is False
 
 
 def _decide_by_first_state(formula: f.Formula, value: bool) -> x.Expr:

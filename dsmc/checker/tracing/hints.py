@@ -61,7 +61,14 @@ def find_hint(
     if is_generated or y.find_refinement(prop):
         return ""
     if isinstance(prop, y.Quiescent):
-        optional = _list_optional_actions(job, machine.system)
+        # An action that the run takes has led to the violation. If running it again hides the damage, as
+        # a further write does for a stale cache, that is no reason to make it `fair`.
+        taken = {step.action.name for step in steps_of(machine, prop, run)}
+        optional = [
+            action
+            for action in _list_optional_actions(job, machine.system)
+            if action.name not in taken
+        ]
         witness = _make_true(machine, prop, run, optional) if optional else ()
         return _suggest_fairness(step for step in witness if step.action in optional)
     fails_at_start = run.length == 0
