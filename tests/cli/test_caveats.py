@@ -88,6 +88,9 @@ def render(run_dsmc, spec, tmp_path, monkeypatch):
 
 
 def list_missing(kinds, text):
+    text = text.replace(
+        "unknown (vacuous: ", WORDS[CaveatKind.VACUITY]
+    )  # the row of a withheld verdict
     return [kind for kind in kinds if WORDS[kind] not in text.replace("\\", "")]
 
 

@@ -277,9 +277,10 @@ def test_answers_to_copies_that_grow_for_ever(checked: Checked) -> None:
         """)
     assert "grow without bound" in report.statistics.stopped
     (note,) = report.notes
-    assert "`B on Ask` sends Answer, More." in note
+    assert "`B on Ask` sends Answer, More, again and again" in note
     assert note.endswith(
-        "because Ask may be delivered any number of times. Give `duplicate` a limit."
+        "because Ask may be delivered any number of times."
+        " That is no error, but it can keep the search from ending. Give `duplicate` a limit."
     )
 
 

@@ -180,7 +180,7 @@ def test_needed_faults_and_liveness(run):
 def test_vacuity_unused_handlers_and_impossible_faults(run):
     text = TRANSFER + "invariant idle { Client.1.acked == 60000 implies Client.1.asked == 1 }\n"
     output = run(text)
-    assert "vacuously" in output
+    assert "unknown (vacuous: " in output
     assert "Client.Void" in output
     assert "error[D816]" in run(text + "faults { lose Void at most 1 }")
 
