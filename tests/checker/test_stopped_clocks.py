@@ -75,7 +75,7 @@ LATE_READS = {
     "an await": (f"process last {{ await {IS_LATE}; late := true }}", ""),
     "a require": (f"action look {{ require {IS_LATE}; late := true }}", ""),
     "a timer": (
-        "timer lease: 0..8 = 8; deadline lapse when lease == 0 and not late {{ late := took < now }}",
+        "timer lease: 0..8 = 8; deadline lapse when lease == 0 and not late { late := took < now }",
         "",
     ),
     "a late message": (f"on start {{ send Ask to self }}; on Ask {{ late := {IS_LATE} }}", ""),

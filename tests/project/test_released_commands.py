@@ -28,6 +28,11 @@ def _accept(file, *lines):
 
 #: For a command that looks for dead code or vacuity beside a violation.
 _KEEP_GOING = 'dsmc() { command dsmc "$@" --keep-going; }'
+_ALLOW_DEAD_CODE = "sed -i.old -E 's/(warned|loose).dsm --/&no-strict --/' keys.json"
+#: The saga of this spec never succeeds.
+_ACCEPT_IDLE_SAGA = _accept(
+    "loose.dsm", "all_or_compensated vacuous", "all_or_compensated_at_rest vacuous"
+)
 _NAME_SEQUENTIAL = "sed -i.old 's/history.jsonl --json/& -g all -g sequential/' keys.json"
 #: Commands that run before a case which relied on a wrong result, so that it still tests its subject.
 PREPARATIONS = {
@@ -86,7 +91,7 @@ PREPARATIONS = {
     ("release_d6a2fc16", "json_keys_check"): _accept("idle.dsm", "linearizable vacuous"),
     ("release_246d402c", "enabled"): _accept("enabled.dsm", "top_level vacuous"),
     ("release_246d402c", "new_report_keys"): (
-        "echo 'model m { expect running vacuous }' >> warned.dsm"
+        f"echo 'model m {{ expect running vacuous }}' >> warned.dsm; {_ALLOW_DEAD_CODE}"
     ),
     ("release_311e706a", "notation"): _accept("notation.dsm", "literals vacuous", "powers vacuous"),
     ("release_33818787", "transaction_events"): (
@@ -94,14 +99,18 @@ PREPARATIONS = {
         " halves.dsm"
     ),
     ("release_494818c6", "excuses"): _accept("undecided.dsm", "atomicity excuses no_blocking"),
-    ("release_33818787", "caveats"): _accept(
-        "loose.dsm", "all_or_compensated excuses exactly_once", "calm vacuous"
+    ("release_33818787", "caveats"): "; ".join(
+        [
+            _accept("loose.dsm", "all_or_compensated excuses exactly_once", "calm vacuous"),
+            _ACCEPT_IDLE_SAGA,
+            _ALLOW_DEAD_CODE,
+        ]
     ),
     # The run of a violated reading is now written beside the other traces of its model.
     ("release_33818787", "strict_in_ci"): (
         f"mkdir out && ln -s plain out/plain-excused && {_KEEP_GOING}"
     ),
-    ("release_33818787", "suggested_lines"): _KEEP_GOING,
+    ("release_33818787", "suggested_lines"): f"{_ACCEPT_IDLE_SAGA}; {_KEEP_GOING}",
     # The changelog no longer lists the new options of old releases, so these look for an upgrade step.
     ("release_311e706a", "manual_and_codes"): 'grep() { command grep "${@/--watch/Apalache}"; }',
     ("release_fed9fd90", "examples_and_codes"): (
@@ -113,7 +122,7 @@ PREPARATIONS = {
     ),
     # This client asserts twice that only a strict check fails on them.
     ("release_33818787", "client"): (
-        "sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py;"
+        f"{_ACCEPT_IDLE_SAGA}; sed -i.old '/^assert not report.unmet/d; /in alone.unmet/d' client.py;"
         " sed -i.old 's/threads=1)/threads=1, keep_going=True)/' client.py"
     ),
 }

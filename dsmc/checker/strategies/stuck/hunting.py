@@ -36,7 +36,7 @@ _TRY_WORK = 1e-5
 def guess_by_random_runs(
     job: Job, abstraction: Abstraction, name: str, runs: int
 ) -> Iterator[Suspect]:
-    """Yield some random runs that the original program has too, while the thread's allowance of work lasts."""
+    """Yield some random runs that the original program has too, while the allowance of work lasts."""
     if abstraction.lacks_budgets:
         abstraction = abstraction.make_finer() or abstraction
     subject = make_subject(job, abstraction.system, [name])

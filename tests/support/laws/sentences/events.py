@@ -327,6 +327,14 @@ def fits_advice(scene, case):
 
 
 @REASON(
+    "{code} holds one transaction. If these events belong to several, give each its id, as in {code}."
+)
+def repeats_an_event(scene, *_):
+    events = History(scene.run).events
+    return len({(event.node, event.method) for event in events}) < len(events)
+
+
+@REASON(
     "At `end`, every step must be in effect, or none. Only if the saga is meant to succeed without"
     " {steps}, state success with `end(true, required_steps)` and failure with `end(false)`."
 )
