@@ -100,4 +100,4 @@ def test_a_large_system_beyond_the_error_is_left_unknown(spec, monkeypatch):
     (job,) = load(spec(text))
     report = check(job, Options(threads=1))
     assert report.result("small").note == CUT_OFF
-    assert any(note.startswith("--property may decide more") for note in report.notes)
+    assert any("--property, may decide more" in note for note in report.notes)
