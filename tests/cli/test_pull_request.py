@@ -62,7 +62,7 @@ role Participant {
   timeout activate { opt := not opt }
 }
 ## <i>Never</i> | `alt` ** [x](y)
-invariant title { not Participant.alt }
+invariant title { not (Participant.alt and Participant.opt) }
 eventually autonumber { false }
 """
 
