@@ -127,7 +127,8 @@ def _list_digests(
 
 def _describe_choice(step: TracedStep, decisions: Sequence[Decision]) -> object:
     origin = step.action.origin
-    role, node = origin.role, origin.node
+    role = origin.role
+    node = origin.node
     values = []
     for choice, value in decisions:
         if choice is None or (choice.name == node and is_of_no_node(step)):

@@ -80,6 +80,7 @@ def _fits(value: t.Value, value_type: t.Type, choice_type: t.Type) -> bool:
             return bool(low <= value <= high)
         case (t.Option(), t.Option()) | (t.Tuple(), t.Tuple()):
             case, *fields = value
-            given, wanted = t.field_types(value_type, case), t.field_types(choice_type, case)
+            given = t.field_types(value_type, case)
+            wanted = t.field_types(choice_type, case)
             return len(given) == len(wanted) and all(map(_fits, fields, given, wanted))
     return value_type == choice_type

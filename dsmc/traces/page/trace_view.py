@@ -122,11 +122,12 @@ def _name_variables(system: System) -> dict[Variable, str]:
 
 def _select_queues(system: System, states: Sequence[Values]) -> list[Variable]:
     """Return the variables whose items get rows. Those that most runs never use get one only if needed."""
-    return [
-        variable
-        for variable in filter(holds_items, system.variables)
-        if not holds_copies(variable) or any(state[variable.name] for state in states)
-    ]
+    queues = []
+    for variable in filter(holds_items, system.variables):
+        is_used = any(state[variable.name] for state in states)
+        if is_used or not holds_copies(variable):
+            queues.append(variable)
+    return queues
 
 
 def _view_changes(previous: Sequence[_Content], current: Sequence[_Content]) -> Data:
