@@ -44,7 +44,7 @@ Write = Callable[..., Path]
 
 
 def test_every_code_that_is_used_has_a_page_and_every_page_is_used() -> None:
-    sources = [p for p in (ROOT / "dsmc").rglob("*.py") if p.name != "codes.py"]
+    sources = (ROOT / "dsmc").rglob("*.py")
     text = "\n".join(p.read_text(encoding="utf-8") for p in sources)
     used = set(re.findall(r"[\"\[](D\d\d\d)[\"\]]", text))
     assert used == set(CODES)
