@@ -27,7 +27,7 @@ class BuildWithShippedFiles(build_py):
         shipped = Path(self.build_lib, "dsmc/cli/shipped")
         for folder in ("specs", "models"):
             self.copy_tree(folder, str(shipped / folder))
-        design_notes = shutil.ignore_patterns("design", "adr")
+        design_notes = shutil.ignore_patterns("design")
         shutil.copytree("docs", shipped / "docs", ignore=design_notes, dirs_exist_ok=True)
         self.copy_file("CHANGELOG.md", str(shipped))
 

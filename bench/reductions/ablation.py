@@ -69,8 +69,8 @@ _NOTES = f"""\
 * *took effect on* and *tried on* count rows. *needed by* is the first row that exceeds the limit or is left
   undecided. If no row needs a reduction, the ladder may lack a kind of spec: see the
   [rule for removing one](../docs/design/reductions.md#removing-a-reduction).
-* *acyclic* and *pending_subgraph* are [shortcuts](../docs/adr/0014-fairness-and-stuttering.md) that prove
-  a liveness property without its full graph. The first rules out cycles, and the second builds only the
+* *acyclic* and *pending_subgraph* are [shortcuts](../docs/design/search.md#avoiding-the-full-graph) that
+  prove a liveness property without its full graph. The first rules out cycles, and the second builds only the
   states that could be part of a violation."""
 
 

@@ -68,7 +68,6 @@ def test_source_paths_exist(page: Path) -> None:
         ("docs/README.md", "docs/*.md"),
         ("docs/reference/README.md", "docs/reference/*.md"),
         ("docs/design/README.md", "docs/design/*.md"),
-        ("docs/design/README.md", "docs/adr/*.md"),
     ],
 )
 def test_index_lists_every_page(index: str, pattern: str) -> None:
@@ -80,4 +79,4 @@ def test_index_lists_every_page(index: str, pattern: str) -> None:
 def test_no_page_for_users_links_to_a_design_note() -> None:
     pages = [*ROOT.glob("docs/*.md"), *ROOT.glob("docs/reference/*.md")]
     links = [link for page in pages for link in find_links(page)]
-    assert [link for link in links if re.search(r"\b(design|adr)/", link)] == []
+    assert [link for link in links if re.search(r"\bdesign/", link)] == []

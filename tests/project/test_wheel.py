@@ -99,7 +99,7 @@ def test_it_prints_the_manual(package, run):
     docs = package / "cli/shipped/docs"
     shipped = {path.relative_to(docs) for path in docs.rglob("*")}
     written = {path.relative_to(ROOT / "docs") for path in ROOT.glob("docs/**/*")}
-    assert shipped == {path for path in written if path.parts[0] not in ("design", "adr")}
+    assert shipped == {path for path in written if path.parts[0] != "design"}
     append(docs / "guide.md", "From the wheel.\n")
     guide = run("manual", "guide")
     assert guide.endswith("From the wheel.\n")
