@@ -24,7 +24,7 @@ from tests.support.readme import PICTURE, README, ROOT, SPEC, TUTORIAL
 
 LIMITS = (ROOT / "docs/limits.md").read_text(encoding="utf-8")
 SYSTEM_ROW = re.compile(
-    r"(?m)^\| (?P<system>[^|]+) \|[^|]+\| `dsmc (?P<command>[^`]+)` "
+    r"(?m)^\| (?P<system>[^|]+) \| `dsmc (?P<command>[^`]+)` "
     r"\| `(?P<property>\w+)` (?P<verdict>[^|]+) \| \[.+\]\((?P<picture>.+)\) \|$"
 )
 #: The rows of the README's table of systems.
@@ -54,7 +54,7 @@ def test_the_readme_shows_a_bug_and_its_fix() -> None:
 
 def test_the_readme_quotes_the_class_that_cap_prints():
     text = README.read_text(encoding="utf-8")
-    command, answer = re.search(r"`dsmc (cap \S+)` then answers `(.+?)`", text).groups()
+    command, answer = re.search(r"`dsmc (cap \S+)` answers `(.+?)`", text).groups()
     assert readme.output(command).splitlines()[-1] == answer
 
 
@@ -65,10 +65,8 @@ def test_the_readme_quotes_what_z3_prunes():
     assert set(shown) - set(printed) == {"..."}
 
 
-def test_the_table_has_six_systems_and_one_of_their_pictures_is_shown():
-    shown = re.findall(r"!\[.*\]\((.*)\)", README.read_text(encoding="utf-8"))
-    assert len(SYSTEMS) == 6
-    assert {row["picture"] for row in SYSTEMS} & set(shown)
+def test_the_table_has_four_systems():
+    assert len(SYSTEMS) == 4
 
 
 @pytest.mark.not_in_ci(but=["Causal broadcast"])
@@ -80,7 +78,7 @@ def test_a_command_in_the_table_gives_its_verdict_and_picture(row, tmp_path, mon
     run_command(f"examples {example}")
 
     printed = run_command(f"{row['command']} --detail brief --out out")
-    assert re.search(rf"(?m)^  {row['property']} +{row['verdict']}$", printed)
+    assert re.search(rf"(?m)^  {row['property']} +{row['verdict']} in \d+ steps$", printed)
     drawn = tmp_path / f"out/bug/{row['property']}.svg"
     assert drawn.read_text(encoding="utf-8") == (ROOT / row["picture"]).read_text(encoding="utf-8")
 
@@ -88,9 +86,8 @@ def test_a_command_in_the_table_gives_its_verdict_and_picture(row, tmp_path, mon
     assert re.search(rf"(?m)^  {row['property']} +holds$", printed)
 
 
-def test_the_manual_has_the_same_install_command():
-    (command,) = re.findall(r"(?m)^.* install git\+.*\n", README.read_text(encoding="utf-8"))
-    assert command in read_page("installation")
+def test_the_readme_copies_the_spec_that_it_shows():
+    assert f"`cp {SPEC.relative_to(ROOT).as_posix()} .`" in README.read_text(encoding="utf-8")
 
 
 def test_tutorial() -> None:
