@@ -74,7 +74,7 @@ def _render_call(declaration: Declaration) -> str:
 
 
 def _render_requirement(declaration: Declaration) -> str:
-    when = "On every fair run" if declaration.is_temporal else "At quiescence"
+    when = "On every fair run" if declaration.is_temporal else "At rest"
     progress = (
         declaration.progress
         and f"*{when}:* {declaration.progress[0].lower()}{declaration.progress[1:]}"

@@ -1,6 +1,6 @@
 """The law that the exit code follows from the verdicts and the `expect` lines.
 
-`derive_exit_code` is written from the manual (language.md, "Models", and integration.md, "What fails a run").
+`derive_exit_code` is written from the manual (language.md, "Models", and failures.md).
 It reads only the JSON report, and never its `surprises`, which are what it tests.
 """
 
