@@ -10,7 +10,7 @@ from dsmc.ir.print import print_system
 from tests.support.agreement import assert_agree, assert_c_agrees, by_reference
 from tests.support.assumptions import CASES, count_states
 from tests.support.common import system_of, words
-from tests.support.manual import read_page
+from tests.support.manual import EXAMPLES, read_page
 from tests.support.reduced import EAGER, assert_same_answers
 
 pytestmark = pytest.mark.verdicts
@@ -208,9 +208,9 @@ def test_misuse(lowered, code, text):
 
 
 def test_every_failure_type_has_a_model():
-    taxonomy, _, examples = read_page("reference/failure-types").partition("\n## ")
-    families = re.findall(r"^\* \*\*\w+:\*\* (.*)\.$", taxonomy, re.MULTILINE)
-    types = ", ".join(families).split(", ")
+    page = read_page("reference/failure-types")
+    types = re.findall(r"^\| \w+ \| ([\w ]+) \| `", page, re.MULTILINE)
+    examples = "\n".join(text for text in EXAMPLES if re.search(r"(?m)^spec \w+_failures$", text))
     models = re.findall(r"^model (\w+) .*naive violated", examples, re.MULTILINE)
     assert len(types) == 22
     assert sorted(name.lower().replace(" ", "_") for name in types) == sorted(models)

@@ -140,6 +140,14 @@ def test_every_declaration_compiles(lowered):
         assert lowered(write_spec(declaration, USERS[instance])).actions
 
 
+def test_every_faults_block_compiles_with_its_declaration(lowered):
+    page = (ROOT / "docs/components.md").read_text(encoding="utf-8")
+    rows = re.findall(r"(?m)^\| [^|]+ \| `(use (\w+)[^`]+)` and `(faults [^`]+)` \|", page)
+    assert len(rows) == 5
+    for declaration, instance, faults in rows:
+        assert lowered(write_spec(f"{declaration}\n{faults}", USERS[instance])).actions
+
+
 LIKES = """import "std/database.dsm"
 use db: Database<1..1, 0..2>
 init { db.rows[1] := 0 }

@@ -7,7 +7,6 @@ import pytest
 
 import dsmc
 from dsmc.cli import main
-from dsmc.cli.docgen import faults_page, replace_generated
 from dsmc.frontend.lower import PASSES
 from dsmc.frontend.syntax.parser import reserved_words
 from dsmc.ir.faults import FAULTS
@@ -21,18 +20,19 @@ def test_reserved_words_match_the_grammar() -> None:
 
 
 def test_every_fault_is_described() -> None:
-    prose = replace_generated(read_page("faults"), "")
-    assert [name for name in FAULTS if f"`{name}" not in prose] == []
+    page = read_page("faults")
+    assert [name for name in FAULTS if f"`{name}" not in page] == []
+
+
+def test_every_modifier_of_a_fault_is_described() -> None:
+    code = " ".join(re.findall(r"`([^`\n]+)`", read_page("faults")))
+    modifiers = {word for form in FAULTS.values() for word in form.words}
+    assert [word for word in sorted(modifiers) if word not in code] == []
 
 
 def test_every_public_name_is_described() -> None:
     text = "".join(map(read_page, ("integration", "reference/python", "logs", "drive")))
     assert [name for name in dsmc.__all__ if not re.search(rf"\b{name}\b", text)] == []
-
-
-def test_fault_table_is_current() -> None:
-    page = read_page("faults")
-    assert page == replace_generated(page, faults_page())
 
 
 def test_spec_index_lists_every_spec_once() -> None:
