@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import inspect
 import textwrap
-from collections import Counter
 from collections.abc import Iterator
 
 import click
@@ -12,7 +11,7 @@ import click
 from dsmc import cli
 from dsmc.cli import textmate
 from dsmc.cli.guarantee_tables import list_guarantee_tables
-from dsmc.cli.help import Rows, group_options, list_options
+from dsmc.cli.help import list_options
 from dsmc.frontend.syntax.parser import reserved_words
 from dsmc.ir.faults import FAULTS, Takes
 from dsmc.ir.ops import OPS, Form
@@ -25,8 +24,6 @@ _SHOWN = {
     Form.METHOD: "x.{}(…)",
     Form.INDEXED: "x[…]",
 }
-#: What these faults require after their argument.
-_AFTER_ARGUMENT = {"cascade": ", then `over N`", "misconfigure": ", then `in VALUES`"}
 
 
 def operators_page() -> str:
@@ -49,20 +46,6 @@ def operators_page() -> str:
     return "\n".join(lines) + "\n"
 
 
-def faults_page() -> str:
-    """The generated block of `docs/faults.md`. Faults with the same syntax share a row."""
-    rows: dict[str, list[str]] = {}
-    for name, form in FAULTS.items():
-        words = ", ".join(f"`{word}`" for word in form.words)
-        argument = "optional groups of nodes" if form.groups else form.takes.value
-        argument += _AFTER_ARGUMENT.get(name, "")
-        rows.setdefault(f"{argument} | {words}", []).append(f"`{name}`")
-    lines = ["| Fault | Argument | Modifiers |", "|---|---|---|"]
-    for syntax, names in rows.items():
-        lines.append(f"| {', '.join(names)} | {syntax} |")
-    return "\n".join(lines) + "\n"
-
-
 def list_brief_tables() -> dict[str, str]:
     """Return the generated blocks of `docs/brief.md`, by the names of their markers."""
     faults = ["| Fault | Effect |", "|---|---|"]
@@ -73,27 +56,26 @@ def list_brief_tables() -> dict[str, str]:
     return {"faults": "\n".join(faults) + "\n", "keywords": f"```text\n{keywords}\n```\n"}
 
 
-def replace_generated(page: str, content: str, name: str = "") -> str:
-    """Return the page with `content` between two marker comments. The first may have a name."""
-    begin = f"<!-- begin generated: {name} -->\n" if name else "<!-- begin generated -->\n"
+def replace_generated(page: str, content: str, name: str) -> str:
+    """Return the page with `content` between two marker comments, of which the first has the name."""
+    begin = f"<!-- begin generated: {name} -->\n"
     start = page.index(begin) + len(begin)
     return f"{page[:start]}\n{content}\n{page[page.index('<!-- end generated -->', start) :]}"
 
 
 def cli_page() -> str:
-    """Return `docs/reference/cli.md`. An option that several commands share is described once."""
+    """Return `docs/reference/cli.md`. It names the options, and leaves the rest to `--help`."""
     root = click.Context(cli.main, info_name="dsmc", help_option_names=[])
-    contexts = list(_list_subcommands(root))
-    uses = Counter(item for context in contexts for item in list_options(context).items())
-    shared = dict(item for item, count in reversed(uses.most_common()) if count > 1)
-    opening = "This page lists every command and option. `make docs` generates it from `--help`."
-    lines = ["# Command line", "", opening, ""]
-    lines += _describe_command(root, {})
-    for context in contexts:
-        lines += [f"## {context.command_path}\n", *_describe_command(context, shared)]
-    lines.append("## Shared options\n")
-    for heading, rows in group_options(dict(sorted(shared.items()))).items():
-        lines += _render_table(heading, rows)
+    lines = [
+        "# Command line",
+        "",
+        "This page lists every command and option. `dsmc COMMAND --help` describes the options,",
+        "and `--help-all` adds the rarer ones of `check` and `test`. `make docs` generates this page.",
+        "",
+    ]
+    lines += _describe_command(root)
+    for context in _list_subcommands(root):
+        lines += [f"## {context.command_path}\n", *_describe_command(context)]
     return "\n".join(lines)
 
 
@@ -103,29 +85,16 @@ def _list_subcommands(parent: click.Context) -> Iterator[click.Context]:
         yield from _list_subcommands(context) if isinstance(command, click.Group) else [context]
 
 
-def _describe_command(context: click.Context, shared: dict[str, tuple[str, str]]) -> Iterator[str]:
+def _describe_command(context: click.Context) -> Iterator[str]:
     command, options = context.command, list_options(context)
     yield f"    {context.command_path} {' '.join(command.collect_usage_pieces(context))}\n"
     for text in filter(None, (command.help, command.epilog)):
         for paragraph in inspect.cleandoc(text).split("\n\n"):
             verbatim = paragraph.startswith("\b")  # click's marker for text that is not rewrapped
             yield f"```text{paragraph[1:]}\n```\n" if verbatim else f"{paragraph}\n"
-    common = [flag for flag, row in options.items() if shared.get(flag) == row]
-    yield from _render_table(
-        "Options", [row for flag, row in options.items() if flag not in common]
-    )
-    if common:
-        yield f"[Shared options](#shared-options): {', '.join(f'`{flag}`' for flag in common)}.\n"
-
-
-def _render_table(heading: str, rows: Rows) -> Iterator[str]:
-    if rows:
-        yield f"| {heading} | Description |\n|---|---|"
-        for usage, text in rows:
-            yield (
-                "| " + " | ".join(cell.replace("|", "\\|") for cell in (f"`{usage}`", text)) + " |"
-            )
-        yield ""
+    if options:
+        flags = ", ".join(f"`{flag}`" for flag in options)
+        yield f"Options: {flags}.\n"
 
 
 def main() -> None:
@@ -135,9 +104,6 @@ def main() -> None:
     Path("docs/reference/cli.md").write_text(cli_page(), encoding="utf-8")
     Path("docs/reference/operators.md").write_text(operators_page(), encoding="utf-8")
     Path(textmate.PATH).write_text(textmate.render_grammar(), encoding="utf-8")
-    faults = Path("docs/faults.md")
-    page = replace_generated(faults.read_text(encoding="utf-8"), faults_page())
-    faults.write_text(page, encoding="utf-8")
     for name, tables in {**list_guarantee_tables(), "brief.md": list_brief_tables()}.items():
         path = Path("docs", name)
         for marker, table in tables.items():
