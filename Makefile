@@ -98,19 +98,13 @@ bench: $(DEV)
 	$(BIN)/python -m bench.histories
 	$(BIN)/python -m bench.logs
 	$(BIN)/python -m bench.drive_bugs
-	$(BIN)/python -m bench.refinement
-	$(BIN)/python -m bench.tolerate
 	$(BIN)/python -m bench.ladder
 	$(BIN)/python -m bench.field
 	$(BIN)/python -m bench.invariants
 	$(BIN)/python -m bench.wide
-	$(BIN)/python -m bench.waits
-	$(BIN)/python -m bench.growth
-	$(BIN)/python -m bench.growth bench/growth/untuned/*.dsm
 	$(BIN)/python -m bench.growth.reach
 	$(BIN)/python -m bench.side_work
 	$(BIN)/python -m bench.baseline
-	$(BIN)/python -m bench.audit
 	$(BIN)/python -m bench.planted.named
 	$(BIN)/python -m bench.planted
 

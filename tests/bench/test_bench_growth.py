@@ -2,38 +2,17 @@
 
 import pytest
 
-from bench.growth.__main__ import DESIGNS, render_row
-from bench.growth.comparison import compare_options
 from bench.growth.reach import DIMENSIONS, Dimension, climb, render_reach
 from bench.growth.timing import Ending, Timing, time_check
 from dsmc import load
 from dsmc.frontend.compile import program_of
+from tests.support.common import ROOT
+
+DESIGNS = sorted(ROOT.glob("bench/growth/*.dsm"))
 
 
 def invent_timing(seconds, limit):
     return Timing(Ending.DECIDED, seconds) if seconds <= limit else Timing(Ending.CUT_OFF, limit)
-
-
-@pytest.mark.parametrize(
-    ("default", "symbolic", "cliffs_only", "limits", "result"),
-    [
-        (2, 1, False, [60], "ok"),
-        (18, 5, False, [60, 18, 18, 5, 5], "ok"),
-        (18, 4, True, [60, 5, 5, 4, 4], "**cliff**"),
-        (99, 50, False, [60, 60, 60, 50, 50], "**cliff**"),
-        (99, 99, True, [60, 19, 19, 19, 19], "undecided"),
-    ],
-)
-def test_an_option_runs_only_while_it_can_matter(default, symbolic, cliffs_only, limits, result):
-    given = []
-
-    def time_with(flags, limit):
-        given.append(limit)
-        return invent_timing(symbolic if "symbolic" in flags else default + len(flags), limit)
-
-    comparison = compare_options(time_with, 60, cliffs_only=cliffs_only)
-    assert given == limits
-    assert render_row("row", comparison)[1] == result
 
 
 def test_sizes_rise_until_one_is_not_decided():

@@ -45,9 +45,6 @@ def select(rows, *arguments):
 
 #: A run of each benchmark, by its module below `bench`.
 RUNS = {
-    "audit.__main__": Run(
-        select("tiny"), r"protocol tiny \| [\d.]+ \| \d+%", {"list_verdict_cases": list_tiny}
-    ),
     "baseline.__main__": Run(
         select("tiny", "--record"), r"protocol tiny\t[\d.]+\t", {"list_rows": list_tiny}
     ),
@@ -70,7 +67,6 @@ RUNS = {
         is_installed=bool(shutil.which("node")),
     ),
     "field.__main__": Run(select("tcommit"), r"decides 1 of 1 drafts", {"DRAFTS": [TINY.spec]}),
-    "growth.__main__": Run(select("wal base"), r"wal base \| ok \|"),
     "growth.reach": Run(
         select("causal processes", "--sizes", "1"), r"\| causal \| [\w ]+ \| \d+ \| [\d.]+ \|"
     ),
@@ -118,25 +114,11 @@ RUNS = {
         {"list_verdict_cases": list_tiny},
     ),
     "reductions.retries": Run(select("earlier stages"), r"workflow \| [1-9]\d* \| [1-9]"),
-    "refinement.__main__": Run(
-        ["--output", "PAGE"], r"`hide promised` \| [1-9]", {"BALLOTS": 1, "_RUNS": 1}
-    ),
     "side_work.__main__": Run(select("^lookahead$", "--limit", "0.5"), r"\| lookahead \|.* \| \d"),
     "start": Run(select("causal_chat, fixed"), r"causal_chat, fixed \| [\d.]+ \|", {"_ROUNDS": 1}),
-    "tolerate.__main__": Run(
-        select("voter"),
-        r"forgetful_voter \| 2 \| [12] \|",
-        {"CASES": [("forgetful_voter", "restart Voter at most 1")]},
-    ),
     "verdicts.__main__": Run(
         [str(ROOT), *select("tiny")], r"decided: 1;", {"list_cases": lambda _: [TINY]}
     ),
-    "versions": Run(
-        [sys.executable, *select("tiny")],
-        r"protocol tiny \| [\d.]+ \| [\d.]+ \|",
-        {"list_verdict_cases": list_tiny, "_START": ["--version"], "_START_RUNS": 1},
-    ),
-    "waits.__main__": Run(select("sleep"), r"\| sleep( \| [\d.]+){4}", {"DAY": 40}),
     "watch": Run(
         [str(TINY.spec), "--rounds", "1", "--saves", "1", "--threads", "1"],
         r"(?s)geometric mean: wall \d.*the watcher over 1 saves: \d",

@@ -19,7 +19,7 @@ from dsmc.traces.runs import ticks
 from tests.support.common import ROOT
 from tests.support.laws.causes import confirm_causes
 
-WAITS = sorted((ROOT / "bench/waits").glob("*.dsm"))
+WAITS = sorted((ROOT / "tests/data/waits").glob("*.dsm"))
 TIMERS = """spec timers
 const T = 0
 role Site[2] {
