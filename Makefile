@@ -16,7 +16,7 @@ MADE := $(VENV)/stamp-made
 RUN := $(VENV)/stamp-run
 DEV := $(VENV)/stamp-dev
 
-.PHONY: help demo test test-ci test-all check format golden bench bench-release bench-all bench-cluster bench-postgres bench-lineage docs fuzz test-minimums test-platforms wheel clean
+.PHONY: help demo test test-ci test-all test-minimums test-platforms check format fuzz golden docs
 
 help:
 	@echo "make demo            find a bug in a leader election and draw it in out/"
@@ -30,14 +30,7 @@ help:
 	@echo "make fuzz            test reductions, lowering and the laws on generated specs [SECONDS=300 SEED=n SPECS=n PROCESSES=n]"
 	@echo "make test-minimums   run a few tests with the lowest declared version of every dependency"
 	@echo "make test-platforms  compare with ARM64 under qemu and Windows under Wine, and compile for macOS"
-	@echo "make bench           run the benchmarks and update their pages (several hours)"
-	@echo "make bench-release   measure only bench/RESULTS.md, which the README quotes (about 50 minutes)"
-	@echo "make bench-all       run the benchmarks at every size (hours)"
-	@echo "make bench-cluster   measure the distributed search, on a private Ray"
-	@echo "make bench-lineage   count the runs needed by lineage-driven fault injection"
-	@echo "make bench-postgres  run the Hermitage isolation tests on PostgreSQL, if installed"
-	@echo "make wheel           build the package into dist/"
-	@echo "make clean           remove .venv, build output and tool caches"
+	@echo "'$(BIN)/python -m bench' lists the benchmarks."
 
 $(MADE):
 	@$(PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
@@ -83,52 +76,10 @@ check: $(DEV)
 format: $(DEV)
 	$(BIN)/ruff format .
 	$(BIN)/ruff check --fix .
-	$(BIN)/dsmc fmt specs models bench/*/*.dsm
+	$(BIN)/dsmc fmt specs models bench/*/*.dsm bench/*/*/*.dsm
 
 golden: $(DEV)
 	$(BIN)/python -m tests.support.golden
-
-bench: $(DEV)
-	$(BIN)/python -m bench.start
-	$(BIN)/python -m bench.watch
-	$(BIN)/python -m bench.peers --limit 60
-	$(BIN)/python -m bench.reductions.ablation
-	$(BIN)/python -m bench.reductions.retries
-	$(BIN)/python -m bench.liveness --limit 60 --runs 3
-	$(BIN)/python -m bench.histories
-	$(BIN)/python -m bench.logs
-	$(BIN)/python -m bench.drive_bugs
-	$(BIN)/python -m bench.ladder
-	$(BIN)/python -m bench.field
-	$(BIN)/python -m bench.invariants
-	$(BIN)/python -m bench.wide
-	$(BIN)/python -m bench.growth.reach
-	$(BIN)/python -m bench.side_work
-	$(BIN)/python -m bench.baseline
-	$(BIN)/python -m bench.planted.named
-	$(BIN)/python -m bench.planted
-
-# Every section of bench/RESULTS.md, so that its figures can be compared with each other.
-bench-release: $(DEV)
-	$(BIN)/python -m bench.start
-	$(BIN)/python -m bench.field
-	$(BIN)/python -m bench.growth.reach
-	$(BIN)/python -m bench.ladder --budget 150 --only '^(protocol|larger|production)'
-	$(BIN)/python -m bench.ladder --budget 60 --only '^spin (raft TERMS=2|paxos PROPOSERS=2|abd N=[34] CLIENTS=2)'
-	$(BIN)/python -m bench.peers --limit 20
-
-bench-all: $(DEV)
-	$(BIN)/python -m bench.peers --all --runs 2
-	$(BIN)/python -m bench.liveness --all --runs 2
-
-bench-cluster: $(DEV)
-	$(BIN)/python -m bench.cluster
-
-bench-lineage: $(DEV)
-	$(BIN)/python -m bench.lineage
-
-bench-postgres: $(DEV)
-	$(BIN)/python -m bench.postgres
 
 docs: $(DEV)
 	$(BIN)/python -m dsmc.cli.docgen
@@ -162,10 +113,3 @@ test-minimums:
 test-platforms: $(DEV)
 	$(BIN)/python -m tests.platforms.tools
 	$(BIN)/python -m pytest tests/platforms
-
-wheel: $(DEV)
-	$(BIN)/python -m pip wheel --quiet --no-deps --wheel-dir dist .
-
-clean:
-	rm -rf $(VENV) build dist out *.egg-info .hypothesis .*_cache dsmc/frontend/syntax/shipped
-	find . -name __pycache__ -type d -prune -exec rm -rf {} +

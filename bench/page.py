@@ -6,15 +6,15 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
+from bench import ROOT
+
 #: The figures that users compare.
-MAIN_PAGE = Path(__file__).parents[1] / "RESULTS.md"
+MAIN_PAGE = ROOT / "bench/RESULTS.md"
 
 
-def locate_page(module: str) -> Path:
-    """Return the page of a benchmark such as `bench.reductions.ablation`: its own, or else one in out/."""
-    name = module.split(".")[1]
-    page = MAIN_PAGE.parent / name / MAIN_PAGE.name
-    return page if page.exists() else MAIN_PAGE.parents[1] / "out" / f"{name}.md"
+def locate_page(name: str) -> Path:
+    """Return the page for those figures of a benchmark that are not committed."""
+    return ROOT / "out" / f"{name}.md"
 
 
 def put(path: Path, part: str) -> None:

@@ -1,16 +1,24 @@
-"""One process of a tool: what it wrote and when, how long it took, how much memory it had."""
+"""One process of a tool: what it wrote and when, how long it took, how much memory it had.
+
+The functions at the end start dsmc in this way, as a user would.
+"""
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import signal
 import subprocess
+import sys
 from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Timer
 from time import perf_counter
+from typing import Any
+
+from bench import ROOT
 
 #: What is installed has its bytecode, and is not compiled each time.
 AS_INSTALLED = {"PYTHONDONTWRITEBYTECODE": ""}
@@ -84,3 +92,30 @@ class _Killer:
     def __call__(self) -> None:
         self.struck = True
         os.killpg(self._pid, signal.SIGKILL)
+
+
+def invoke(python: str = sys.executable) -> tuple[str, ...]:
+    """Return the command of the dsmc that an interpreter has installed, whatever the working directory."""
+    return (python, "-P", "-m", "dsmc")
+
+
+CHECK = (*invoke(), "check")
+
+
+def prepare(folder: Path, limit: float, python: str = sys.executable) -> None:
+    """Compile what is the same for all specs, and keep it in the folder."""
+    dsmc = invoke(python)
+    run([*dsmc, "cache", "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
+    # A first check builds the parser's tables, unless the installed ones fit.
+    run([*dsmc, "check", "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
+
+
+def reported(command: Sequence[str], folder: Path, limit: float) -> tuple[Ran, Any]:
+    """One process, which keeps what it wants to keep in the folder, and its report; none, if it did not
+    come to that.
+    """
+    ran = run(command, ROOT, limit, DSMC_CACHE=str(folder))
+    if ran.cut_off or not ran.text.startswith("["):  # a report, whatever the verdict
+        return ran, None
+    (report,) = json.loads(ran.text)
+    return ran, report

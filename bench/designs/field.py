@@ -1,4 +1,4 @@
-"""`python -m bench.field`: measure how long a default check takes on specs that nobody has tuned."""
+"""`python -m bench field`: measure how long a default check takes on specs that nobody has tuned."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.ladder.measure import MEMORY_MIB
-from bench.peers.asked import page_parser
-from bench.peers.dsmc_check import CHECK, prepare, reported
-from bench.peers.machine import Others, heading
-from bench.peers.page import MAIN_PAGE, digits, put, render_section, table
+from bench.designs.ladder.measure import MEMORY_MIB
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import MAIN_PAGE, digits, put, render_section, table
+from bench.processes import CHECK, prepare, reported
 
-DRAFTS = sorted(Path(__file__).parent.glob("*.dsm"))
+DRAFTS = sorted(Path(__file__).parent.glob("field/*.dsm"))
 #: The time limit of a check in seconds, and the further time that it gets to write its report.
 _LIMIT = 60
 _GRACE = 30
@@ -96,7 +96,7 @@ def render_results(results: Sequence[Result], method: Sequence[str]) -> str:
 
 def main() -> None:
     """Measure the selected drafts, update the results page, and fail on a wrong verdict."""
-    parser = page_parser("bench.field", "Measure default checks of untuned first drafts.")
+    parser = page_parser("field", "Measure default checks of untuned first drafts.")
     parser.set_defaults(output=MAIN_PAGE)
     args = parser.parse_args()
     drafts = [path for path in DRAFTS if args.only.search(path.stem)]
@@ -119,7 +119,3 @@ def main() -> None:
     wrong = [result.draft for result in results if result.is_wrong]
     if wrong:
         sys.exit(f"wrong verdicts: {', '.join(wrong)}")
-
-
-if __name__ == "__main__":
-    main()

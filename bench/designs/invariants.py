@@ -1,4 +1,4 @@
-"""`python -m bench.invariants`: measure proofs by learnt invariants, in `prove` and in `check`."""
+"""`python -m bench invariants`: measure proofs by learnt invariants, in `prove` and in `check`."""
 
 from __future__ import annotations
 
@@ -10,12 +10,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
-from bench.peers.asked import page_parser
-from bench.peers.dsmc_check import invoke, prepare, reported
-from bench.peers.machine import Others, heading
-from bench.peers.page import digits, put, render_section, table
-from bench.peers.processes import Ran
-from bench.peers.workloads import ROOT
+from bench import ROOT
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import digits, put, render_section, table
+from bench.processes import Ran, invoke, prepare, reported
 from dsmc import load
 from dsmc.frontend.compile import compile_job
 from dsmc.ir import system as y
@@ -27,8 +26,8 @@ SHIPPED = """two_phase two_phase_commit polling_commit paxos async_paxos multi_p
 REQUIRED = 14
 #: The instances that `dsmc check` gets. It must prove the first, and two of the last three.
 LARGE = {
-    "dynamo_handoff": "bench/invariants/dynamo_handoff.dsm -m target",
-    "skeen_multicast": "bench/invariants/skeen_multicast.dsm -m target",
+    "dynamo_handoff": "bench/designs/invariants/dynamo_handoff.dsm -m target",
+    "skeen_multicast": "bench/designs/invariants/skeen_multicast.dsm -m target",
     "paxos": "specs/paxos.dsm -D PROPOSERS=4 -D ACCEPTORS=5 -p agreement -p decided_is_chosen",
     "etcd_election": "specs/etcd_election.dsm -D SERVERS=5 -D TERMS=3",
     "redlock": "specs/redlock.dsm -D NODES=7 -D TTL=4",
@@ -125,7 +124,7 @@ def list_failures(proofs: Mapping[str, Result], checks: Mapping[str, Check]) -> 
 
 def main() -> None:
     """Measure the selected rows and update the results page."""
-    args = page_parser("bench.invariants", "Measure proofs by learnt invariants.").parse_args()
+    args = page_parser("invariants", "Measure proofs by learnt invariants.").parse_args()
     others, proofs, checks = Others(), {}, {}
     with TemporaryDirectory(prefix="bench-") as folder:
         prepare(prepared := Path(folder), _LIMIT)
@@ -138,7 +137,3 @@ def main() -> None:
         sys.exit("no row matches the selection")
     put(args.output, render_results(proofs, checks, [*heading(None), str(others)]))
     sys.exit("\n".join(list_failures(proofs, checks)) or 0)
-
-
-if __name__ == "__main__":
-    main()

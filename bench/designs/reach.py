@@ -1,21 +1,88 @@
-"""`python -m bench.growth.reach`: find the sizes up to which textbook designs are verified in a minute."""
+"""`python -m bench reach`: find the sizes up to which textbook designs are verified in a minute.
+
+Each check is timed by its CPU seconds, so the machine need not be idle.
+"""
 
 from __future__ import annotations
 
+import enum
+import math
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.growth.timing import Timing, time_check
-from bench.peers.asked import page_parser
-from bench.peers.machine import Others, heading
-from bench.peers.page import MAIN_PAGE, put, render_section, table
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import MAIN_PAGE, put, render_section, table
+from bench.processes import run
 
+#: A check that hangs without using the CPU is ended after this multiple of its limit.
+_WALL_FACTOR = 100
+#: The kernel's account of a process that it has killed may be this many seconds short of the limit.
+_SLACK = 0.2
+
+
+class Ending(enum.Enum):
+    """How a check ended."""
+
+    DECIDED = "decided"
+    UNEXPECTED = "unexpected verdict"
+    UNKNOWN = "unknown"
+    CUT_OFF = "cut off"
+    ERROR = "error"
+
+
+_ENDINGS_BY_EXIT_CODE = {0: Ending.DECIDED, 1: Ending.UNEXPECTED, 3: Ending.UNKNOWN}
+
+
+class Timing(NamedTuple):
+    """The ending of a check, and its CPU seconds with those of the C compiler."""
+
+    ending: Ending
+    seconds: float
+
+    @property
+    def is_decided(self) -> bool:
+        """Whether the check met all expectations within its limit."""
+        return self.ending is Ending.DECIDED
+
+    @property
+    def is_wrong(self) -> bool:
+        """Whether the design or dsmc has a defect."""
+        return self.ending in (Ending.UNEXPECTED, Ending.ERROR)
+
+    def __str__(self) -> str:
+        if self.is_decided:
+            return f"{self.seconds:.1f}"
+        return f"{self.ending.value} after {self.seconds:.1f}"
+
+
+def time_check(design: Path, arguments: Sequence[str], limit: float) -> Timing:
+    """Check a design on one thread, and kill it after `limit` CPU seconds.
+
+    The check gets no `--max-time`, which counts wall time and would change its plan.
+    """
+    check = [sys.executable, "-m", "dsmc", "check", str(design), "--threads", "1", "--no-cache"]
+    shell = ["sh", "-c", f'ulimit -t {math.ceil(limit)} && exec "$@" 2>&1', "sh"]
+    process = run([*shell, *check, *arguments], Path.cwd(), _WALL_FACTOR * math.ceil(limit))
+
+    ending = _ENDINGS_BY_EXIT_CODE.get(process.code, Ending.ERROR)
+    was_killed = ending is not Ending.DECIDED and process.worked > math.ceil(limit) - _SLACK
+    if was_killed or (ending is Ending.DECIDED and process.worked > limit):
+        return Timing(Ending.CUT_OFF, limit)
+
+    timing = Timing(ending, process.worked)
+    if timing.is_wrong:
+        print(process.text, file=sys.stderr)
+    return timing
+
+
+FOLDER = Path(__file__).with_name("reach")
 _COLUMNS = ("design", "what grows", "largest size", "CPU seconds", "next size")
 _NOTES = """\
-* One constant of the model `base` in `bench/growth` is raised by one at a time. The others keep their values.
+* One constant of the model `base` in `bench/designs/reach` is raised by one at a time.
 * The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives.
 * A size counts if a default check on one thread verifies every property within {limit} CPU seconds.
 * At most {sizes} sizes are tried for each row. Where the next size is *not tried*, dsmc may reach further."""
@@ -37,7 +104,7 @@ class Dimension(NamedTuple):
 
     def time_size(self, size: int, limit: float) -> Timing:
         """Check the design with this value of the constant."""
-        path = Path(__file__).with_name(f"{self.design}.dsm")
+        path = FOLDER / f"{self.design}.dsm"
         return time_check(path, ["--model", "base", "-D", f"{self.constant}={size}"], limit)
 
 
@@ -74,7 +141,7 @@ def render_reach(timings: dict[int, Timing]) -> list[str]:
 
 def main() -> int:
     """Grow each selected dimension and write the table. Return 1 if a check went wrong."""
-    parser = page_parser("bench.growth.reach", "Find the largest sizes that are verified in time.")
+    parser = page_parser("reach", "Find the largest sizes that are verified in time.")
     parser.add_argument("--limit", type=int, default=60, help="CPU seconds per check")
     parser.add_argument("--sizes", type=int, default=12, help="the most sizes to try in a row")
     parser.set_defaults(output=MAIN_PAGE)
@@ -103,7 +170,3 @@ def main() -> int:
     title = "Sizes that textbook designs reach"
     put(args.output, render_section(title, [*conditions, str(others)], body, notes))
     return 1 if is_any_wrong else 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""`python -m bench.start`: measure how long the small designs of the README take from text to verdict."""
+"""`python -m bench start`: measure how long the small designs of the README take from text to verdict."""
 
 from __future__ import annotations
 
@@ -7,12 +7,11 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.peers.asked import page_parser
-from bench.peers.dsmc_check import CHECK, invoke
-from bench.peers.machine import Others, heading
-from bench.peers.page import MAIN_PAGE, digits, put, render_section, table
-from bench.peers.processes import run
-from bench.peers.workloads import ROOT
+from bench import ROOT
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import MAIN_PAGE, digits, put, render_section, table
+from bench.processes import CHECK, invoke, run
 
 #: The designs in the README's table. Each has the models `bug` and `fixed`.
 DESIGNS = ("causal_chat", "atomic_commit", "trip_saga", "quorum_reads", "write_skew", "redo_log")
@@ -65,7 +64,7 @@ def measure(command: list[str]) -> Timing:
 
 def main() -> None:
     """Measure the selected rows, and update the results page."""
-    parser = page_parser("bench.start", "Measure default checks of small designs.")
+    parser = page_parser("start", "Measure default checks of small designs.")
     parser.set_defaults(output=MAIN_PAGE)
     args = parser.parse_args()
     commands = {name: each for name, each in list_commands().items() if args.only.search(name)}
@@ -82,7 +81,3 @@ def main() -> None:
     method = [*heading(None), f"the median of {_ROUNDS} runs; {background_load}"]
     body = table(["check", "first run, seconds", "second run, seconds"], rows)
     put(args.output, render_section("Small designs", method, body, _NOTES))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,1 +1,1 @@
-"""Finds the specs that another version of dsmc decides, and this one does not."""
+"""Benchmarks of what each mechanism of dsmc gains or costs, and guards against losing a gain."""

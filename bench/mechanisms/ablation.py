@@ -1,4 +1,4 @@
-"""`python -m bench.reductions.ablation`: which reductions some protocol of the ladder needs.
+"""`python -m bench ablation`: which reductions some protocol of the ladder needs.
 
 Every row is checked once with default options. Each reduction is then disabled alone on the rows where it
 took effect, cheapest first, until one of them takes `FACTOR` times as long or is left undecided.
@@ -22,10 +22,10 @@ from tempfile import TemporaryDirectory
 from typing import Any
 from unittest.mock import patch
 
-from bench.ladder.cases import SHIPPED, Case, list_verdict_cases
-from bench.peers.asked import page_parser
-from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
+from bench.designs.ladder.cases import SHIPPED, Case, list_verdict_cases
+from bench.machine import heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
 from dsmc import Options, load
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check
@@ -86,7 +86,7 @@ class Run:
 
 def main() -> None:
     """Write the table, and fail if disabling a reduction changes a verdict."""
-    parser = page_parser("bench.reductions.ablation", "Disable one reduction at a time.")
+    parser = page_parser("ablation", "Disable one reduction at a time.")
     parser.add_argument("--reductions", default="", metavar="REGEX", help="disable only these")
     wanted = parser.parse_args()
     cases = [c for c in (*list_verdict_cases(quick=False), *_CYCLIC) if wanted.only.search(c.name)]
@@ -187,7 +187,3 @@ def _exit_after(seconds: float) -> None:
     while _measure_cpu() < seconds:
         time.sleep(0.1)
     os._exit(0)
-
-
-if __name__ == "__main__":
-    main()

@@ -1,6 +1,6 @@
 """Measures the distributed search, on Ray nodes that share this machine.
 
-`python -m bench.cluster [ROW...]`. `throughput` and `tasks` need two idle cores; the other rows
+`python -m bench cluster [ROW...]`. `throughput` and `tasks` need two idle cores; the other rows
 compare counts. Exits with 1 if a check fails.
 """
 
@@ -19,7 +19,7 @@ from statistics import median
 
 import click
 
-from bench.peers.workloads import ROOT
+from bench import ROOT
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.base.cluster import Cluster, connect, fetch, start_private
@@ -239,7 +239,3 @@ def main(rows: tuple[str, ...]) -> None:
         print(f"{sum(passed)} of {len(passed)} checks passed", flush=True)
         failed |= not all(passed)
     sys.exit(int(failed))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,4 @@
-"""Count the runs of lineage-driven and of random fault injection: `python -m bench.lineage`."""
+"""Count the runs of lineage-driven and of random fault injection: `python -m bench lineage`."""
 
 from __future__ import annotations
 
@@ -12,9 +12,9 @@ from pathlib import Path
 from statistics import mean
 from typing import NamedTuple
 
-from bench.peers.asked import page_parser
-from bench.peers.machine import Others, heading
-from bench.peers.page import put, render_section, table
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.strategies.lineage.gates import Fault, Run
@@ -40,8 +40,8 @@ COLUMNS = (
 )
 NOTES = f"""\
 * *Molly* and *random, published* are from figures 12 and 13 of Alvaro, Rosen and Hellerstein,
-  *Lineage-driven Fault Injection* (SIGMOD 2015). The programs in `bench/lineage/` are named after the
-  paper's, but are written independently, with their own rounds and faults. Compare orders of magnitude
+  *Lineage-driven Fault Injection* (SIGMOD 2015). The programs in `bench/mechanisms/lineage/` are named
+  after the paper's, but are written independently, with their own rounds and faults. Compare orders of magnitude
   only.
 * *random* is the mean number of runs over {SEEDS} seeds, with a fault probability drawn for each run. A
   seed gives up after {MOST} runs. *sets* counts all possible fault sets.
@@ -193,7 +193,7 @@ def _sets(schedule: Schedule, first: State) -> str:
 
 def main() -> None:
     """Measure the selected programs and update the results page."""
-    parser = page_parser("bench.lineage", "Compare lineage-driven and random fault injection.")
+    parser = page_parser("lineage", "Compare lineage-driven and random fault injection.")
     parser.add_argument(
         "--limit", type=float, default=600, help="time limit per search, in seconds"
     )
@@ -208,7 +208,3 @@ def main() -> None:
     method, lines = [*heading(None), str(others)], table(COLUMNS, rows, texts=3)
     put(args.output, render_section("Lineage-driven fault injection", method, lines, NOTES))
     print(f"wrote {args.output}")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,4 @@
-"""`python -m bench.reductions.retries`: the states that each reduction saves under retries and restarts."""
+"""`python -m bench retries`: the states that each reduction saves under retries and restarts."""
 
 from __future__ import annotations
 
@@ -7,14 +7,15 @@ from pathlib import Path
 from typing import NamedTuple
 from unittest.mock import patch
 
-from bench.peers.asked import page_parser
-from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
+from bench import ROOT
+from bench.machine import heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
 from dsmc import Options, Overrides, Verdict, load
 from dsmc.checker.api import check
 from dsmc.reduce.plan import Reductions
 
-_DESIGNS = Path(__file__).parents[2] / "tests/data/retries"
+_DESIGNS = ROOT / "tests/data/retries"
 _NOTES = """The figures are the states of the search that proves the property. All other reductions are on
 in both columns, from the first state, except partial-order reduction."""
 
@@ -49,7 +50,7 @@ ROWS = (
     ),
     Row(
         "replies to earlier stages",
-        design=Path(__file__).with_name("workflow.dsm"),
+        design=Path(__file__).parent / "reductions/workflow.dsm",
         prop="finished",
         function="dsmc.reduce.protocol.predicates._add_stage_order",
         stub=lambda feature: feature,
@@ -91,7 +92,7 @@ def measure(row: Row) -> tuple[int, int]:
 
 def main() -> None:
     """Write the table."""
-    parser = page_parser("bench.reductions.retries", "Turn off one reduction of retries at a time.")
+    parser = page_parser("retries", "Turn off one reduction of retries at a time.")
     wanted = parser.parse_args()
     lines = []
     for row in ROWS:
@@ -101,7 +102,3 @@ def main() -> None:
     body = table(["mechanism", "design", "states", "without it"], lines, texts=2)
     put(wanted.output, render_section("Retries and restarts", list(heading(None)), body, _NOTES))
     print(f"wrote {wanted.output}")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,4 +1,7 @@
-"""What each mechanism that runs beside a long search gains: one model, checked with and without it."""
+"""`python -m bench side_work`: measure what each mechanism beside a long search gains.
+
+One model is checked with and without each mechanism. The benchmark fails if a mechanism gains nothing.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,7 @@ import multiprocessing
 import os
 import resource
 import shutil
+import sys
 from collections.abc import Iterator, Mapping
 from concurrent.futures import ProcessPoolExecutor
 from contextlib import ExitStack, contextmanager, nullcontext
@@ -16,7 +20,12 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from unittest.mock import patch
 
-from bench.ladder.cases import PRODUCTION, SHIPPED, Case
+from bench import ROOT
+from bench.designs.ladder.cases import PRODUCTION, SHIPPED, Case
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
+from bench.processes import prepare
 from dsmc import Limits, Options, Report, Verdict, load
 from dsmc.checker.api import check
 from dsmc.checker.nested.purposes import REVIEWS
@@ -25,7 +34,8 @@ from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 
-_BENCH = Path(__file__).parents[1]
+_SPECS = Path(__file__).with_name("side_work")
+_DESIGNS = ROOT / "bench/designs"
 #: With equal verdicts, a mechanism must improve a figure by this factor.
 LEAST_GAIN = 1.25
 
@@ -54,7 +64,7 @@ def _unschedule(*kinds: SideWorkKind) -> dict[str, object]:
 
 
 _RAFT = Case(
-    "raft_log with a bug", _BENCH / "field/raft_log_bug.dsm", body="expect commits_agree violated"
+    "raft_log with a bug", _DESIGNS / "field/raft_log_bug.dsm", body="expect commits_agree violated"
 )
 _MUTEX = Case(
     "ricart_agrawala",
@@ -66,10 +76,8 @@ _PAXOS = Case(
     SHIPPED / "multi_paxos.dsm",
     body="const BALLOTS = 3; const SLOTS = 2; const ACCEPT_PROMISES = false; expect agreement violated",
 )
-_SETTLEMENT = Case("settlement", _BENCH / "side_work/settlement.dsm", body="expect all hold")
-_TURN_GOSSIP = Case(
-    "turn_gossip", _BENCH / "side_work/turn_gossip.dsm", body="expect agree violated"
-)
+_SETTLEMENT = Case("settlement", _SPECS / "settlement.dsm", body="expect all hold")
+_TURN_GOSSIP = Case("turn_gossip", _SPECS / "turn_gossip.dsm", body="expect agree violated")
 _NO_BURSTS = {"dsmc.checker.run.bursts.Bursts.is_due": False}
 _FIRST_RUNS = {"dsmc.search.native.space.NativeSpace._may_take_nearest": lambda *_: False}
 MECHANISMS = (
@@ -89,7 +97,7 @@ MECHANISMS = (
         {"dsmc.checker.explanations.smaller.trials._HUNTED_TIMEOUTS": ()},
         Case(
             "recovery_poll",
-            _BENCH / "side_work/recovery_poll.dsm",
+            _SPECS / "recovery_poll.dsm",
             body="expect serializable violated",
         ),
         states=100_000,
@@ -99,7 +107,7 @@ MECHANISMS = (
         _unschedule(SideWorkKind.SMALLER),
         Case(
             "shard_reparent",
-            _BENCH / "side_work/shard_reparent.dsm",
+            _SPECS / "shard_reparent.dsm",
             body="expect atomic_commit_ac5 violated; explore until first violation",
         ),
         states=1_000_000,
@@ -107,13 +115,13 @@ MECHANISMS = (
     Mechanism(
         "resent kinds from the program",
         {"dsmc.checker.plan.variants.unbounded.list_resent_kinds": lambda _: frozenset()},
-        Case("six_steps", _BENCH / "side_work/six_steps.dsm", body="expect all hold"),
+        Case("six_steps", _SPECS / "six_steps.dsm", body="expect all hold"),
         states=1_000_000,
     ),
     Mechanism(
         "endless calls from the program",
         {"dsmc.checker.inputs.endless_calls.list_repeated_kinds": lambda _, known: known},
-        Case("gateway", _BENCH / "side_work/gateway.dsm", body="expect all hold"),
+        Case("gateway", _SPECS / "gateway.dsm", body="expect all hold"),
         states=300_000,
     ),
     Mechanism(
@@ -121,7 +129,7 @@ MECHANISMS = (
         {"dsmc.checker.nested.STARTING_MERGED": REVIEWS},
         Case(
             "resent_deposits, unreduced",
-            _BENCH / "side_work/resent_deposits.dsm",
+            _SPECS / "resent_deposits.dsm",
             body="expect once violated; expect recorded holds",
         ),
         states=1_000_000,
@@ -131,52 +139,52 @@ MECHANISMS = (
     Mechanism(
         "boundary values",
         _unschedule(SideWorkKind.WIDE_HUNTS),
-        Case("checksum", _BENCH / "side_work/checksum.dsm", body="expect below_limit violated"),
+        Case("checksum", _SPECS / "checksum.dsm", body="expect below_limit violated"),
     ),
     Mechanism(
         "one surviving entry",
         {"dsmc.checker.plan.variants.has_large_tears": lambda _: False},
-        Case("torn_rows", _BENCH / "side_work/torn_rows.dsm", body="expect whole violated"),
+        Case("torn_rows", _SPECS / "torn_rows.dsm", body="expect whole violated"),
     ),
     Mechanism(
         "coarse zones",
         _unschedule(SideWorkKind.ZONES),
-        Case("cluster_lease", _BENCH / "field/cluster_lease_fixed.dsm", body="expect all hold"),
+        Case("cluster_lease", _DESIGNS / "field/cluster_lease_fixed.dsm", body="expect all hold"),
     ),
     Mechanism(
         "few zones",
         {"dsmc.checker.plan.zones._ZONE_LIMITS": ()},
         Case(
             "cluster_lease with a bug",
-            _BENCH / "field/cluster_lease_bug.dsm",
+            _DESIGNS / "field/cluster_lease_bug.dsm",
             body="expect taken_over violated; explore until first violation",
         ),
     ),
     Mechanism(
         "less work for single ticks",
         {"dsmc.checker.plan.race._DELAY_FACTOR": 1},
-        Case("quorum_lock", _BENCH / "field/quorum_lock_fixed.dsm", body="expect all hold"),
+        Case("quorum_lock", _DESIGNS / "field/quorum_lock_fixed.dsm", body="expect all hold"),
     ),
     Mechanism(
         "a budget for the walks of vacuity",
         {"dsmc.checker.review.needs._LEAST_EFFORT": math.inf},
-        Case("causal", _BENCH / "growth/causal.dsm", body="const N = 4; expect all hold"),
+        Case("causal", _DESIGNS / "reach/causal.dsm", body="const N = 4; expect all hold"),
     ),
     Mechanism(
         "walks in C for the reviews",
         {"dsmc.checker.coverage.walks._C_MILESTONES": ()},
-        Case("twopc", _BENCH / "growth/twopc.dsm", "fault"),
+        Case("twopc", _DESIGNS / "reach/twopc.dsm", "fault"),
         states=1_000_000,
     ),
     Mechanism(
         "observers paid in advance",
         {"dsmc.checker.run.engines.estimate_observing": lambda _: 0},
-        Case("wide_transfer", _BENCH / "side_work/wide_transfer.dsm", body="expect all hold"),
+        Case("wide_transfer", _SPECS / "wide_transfer.dsm", body="expect all hold"),
     ),
     Mechanism(
         "a limit on unreduced work",
         {"dsmc.checker.plan.unreduced._has_work_limit": lambda _: False},
-        Case("hold_back", _BENCH / "side_work/hold_back.dsm", body="const N = 4; expect all hold"),
+        Case("hold_back", _SPECS / "hold_back.dsm", body="const N = 4; expect all hold"),
         states=1_000_000,
     ),
     Mechanism("three nodes", _unschedule(SideWorkKind.SMALLER), _RAFT, states=3_000_000),
@@ -202,19 +210,19 @@ MECHANISMS = (
     Mechanism(
         "merged steps of punctual threads",
         {"dsmc.reduce.protocol.rewrite.find_punctual_processes": lambda *_: ()},
-        Case("timed_calls", _BENCH / "side_work/timed_calls.dsm", body="expect all hold"),
+        Case("timed_calls", _SPECS / "timed_calls.dsm", body="expect all hold"),
         states=2_000_000,
     ),
     Mechanism(
         "merged steps for stuck states",
         {"dsmc.reduce.protocol.stuck.merge_work": lambda *_: None},
-        Case("join", _BENCH / "side_work/join.dsm", body="expect all hold"),
+        Case("join", _SPECS / "join.dsm", body="expect all hold"),
         states=120_000,
     ),
     Mechanism(
         "fresh messages",
         {"dsmc.checker.strategies.stuck.fresh.FreshMessages.examine": lambda *_: None},
-        Case("matrix_clock", _BENCH / "side_work/matrix_clock.dsm", body="expect all hold"),
+        Case("matrix_clock", _SPECS / "matrix_clock.dsm", body="expect all hold"),
         states=150_000,
     ),
     Mechanism(
@@ -222,7 +230,7 @@ MECHANISMS = (
         {"dsmc.checker.strategies.stuck.search.StuckSearch._look_for_stuck_run": lambda _: None},
         Case(
             "forgetful_counter",
-            _BENCH / "side_work/forgetful_counter.dsm",
+            _SPECS / "forgetful_counter.dsm",
             body="expect exact violated",
         ),
     ),
@@ -235,7 +243,7 @@ MECHANISMS = (
     Mechanism(
         "saturation without records",
         {"dsmc.checker.plan.escalation.Escalation._prove_without_records": lambda *_: ()},
-        Case("skeen_multicast", _BENCH / "invariants/skeen_multicast.dsm", "target"),
+        Case("skeen_multicast", _DESIGNS / "invariants/skeen_multicast.dsm", "target"),
         states=1_000_000,
     ),
     Mechanism(
@@ -254,7 +262,7 @@ MECHANISMS = (
         # A client whose message is lost waits for ever.
         Case(
             "group_commit",
-            _BENCH / "field/group_commit_fixed.dsm",
+            _DESIGNS / "field/group_commit_fixed.dsm",
             body="faults { crash Client, Reader at most 1; lose at most 1 }; "
             "expect all_or_nothing holds; expect no_deadlock violated",
             removed="faults { crash Client, Reader at most 1 }",
@@ -273,21 +281,25 @@ MECHANISMS = (
     Mechanism(
         "witnesses without a second search",
         _FIRST_RUNS,
-        Case("uploads, unreduced", _BENCH / "side_work/uploads.dsm", body="expect all hold"),
+        Case("uploads, unreduced", _SPECS / "uploads.dsm", body="expect all hold"),
         states=5_000_000,
         reductions=NO_REDUCTIONS,
     ),
     Mechanism(
         "looking for growth without a second search",
         _FIRST_RUNS,
-        Case("barrier, unreduced", _BENCH / "side_work/barrier.dsm", body="expect all hold"),
+        Case("barrier, unreduced", _SPECS / "barrier.dsm", body="expect all hold"),
         states=5_000_000,
         reductions=NO_REDUCTIONS,
     ),
     Mechanism(
         "liveness shortcuts",
         {"dsmc.search.temporal.shortcuts.SHORTCUTS": ()},
-        Case("twophase_ends, unreduced", _BENCH / "liveness/twophase_ends.dsm", body="const N = 8"),
+        Case(
+            "twophase_ends, unreduced",
+            ROOT / "bench/peers/liveness/twophase_ends.dsm",
+            body="const N = 8",
+        ),
         states=5_000_000,
         reductions=NO_REDUCTIONS,
     ),
@@ -372,3 +384,79 @@ def list_verdicts(report: Report) -> list[str]:
         holding = (r.name for r in instance.results if r.verdict is Verdict.HOLDS)
         decided += [f"{name} holds with `{instance.flags}`" for name in holding]
     return decided
+
+
+_PREPARE_SECONDS = 600
+_COLUMNS = (
+    "mechanism",
+    "model",
+    "limit",
+    "decided only with it",
+    "decided only without it",
+    "states with it",
+    "states without it",
+    "CPU seconds with it",
+    "CPU seconds without it",
+    "peak MiB with it",
+    "peak MiB without it",
+)
+_NOTES = f"""\
+* Each model is checked twice with default options, the second time without one
+  [mechanism](../docs/design/search.md#side-work). The models were chosen because they need it, so
+  the table does not show the average gain.
+* The benchmark fails unless each mechanism decides more, or improves the time, the memory or the states
+  within a time limit by a factor of {LEAST_GAIN}.
+* If both cells of verdicts are empty, the two checks decided the same.
+* A row with a limit of states runs on one thread, and only its CPU time depends on the load.
+* The *lookahead* lets the search go on while it is paused for side work. It needs two idle cores, and
+  shows in the states that are reached within the time limit.
+* *states* counts the largest search. The CPU time includes start-up and compiling the model; only the
+  runtime is cached."""
+
+
+def describe_difference(run: Run, other: Run) -> str:
+    """Return the verdicts of a run that another one lacks. Those of both say nothing about the mechanism."""
+    return ", ".join(verdict for verdict in run.verdicts if verdict not in other.verdicts)
+
+
+def render_row(mechanism: Mechanism, seconds: float, enabled: Run, disabled: Run) -> list[str]:
+    """Return the cells of a mechanism's row."""
+    runs = enabled, disabled
+    return [
+        mechanism.name,
+        f"{mechanism.case.name}: {mechanism.case.describe_size()}".removesuffix(": "),
+        f"{mechanism.states:,} states" if mechanism.states else f"{seconds:g} s",
+        describe_difference(enabled, disabled),
+        describe_difference(disabled, enabled),
+        *(f"{run.states:,}" for run in runs),
+        *(f"{run.cpu_seconds:.1f}" for run in runs),
+        *(f"{run.peak_mib:,}" for run in runs),
+    ]
+
+
+def main() -> None:
+    """Write the table, and fail on a wrong verdict or a row without a gain."""
+    parser = page_parser("side_work", "Disable one kind of side work at a time.")
+    parser.add_argument("--limit", type=float, default=30, help="the time limit, in seconds")
+    wanted = parser.parse_args()
+    mechanisms = [one for one in MECHANISMS if wanted.only.search(one.name)]
+    if not mechanisms:
+        sys.exit("no row matches the selection")
+    others, rows, needless = Others(), [], []
+    with TemporaryDirectory(prefix="bench-") as folder:
+        prepare(Path(folder), _PREPARE_SECONDS)
+        for mechanism in mechanisms:
+            run = partial(measure, mechanism, wanted.limit, Path(folder))
+            enabled, disabled = run(is_enabled=True), run(is_enabled=False)
+            if enabled.is_wrong or disabled.is_wrong:
+                sys.exit(f"{mechanism.case.name}: wrong verdict")
+            if not has_gain(enabled, disabled):
+                needless.append(
+                    f"{mechanism.name}: no gain; find a model that needs it, or delete it"
+                )
+            rows.append(render_row(mechanism, wanted.limit, enabled, disabled))
+            print("  ".join(rows[-1]), flush=True)
+    method = [*heading(None), f"one run of each; {others}"]
+    put(wanted.output, render_section("Side work", method, table(_COLUMNS, rows, texts=5), _NOTES))
+    print(f"wrote {wanted.output}")
+    sys.exit("\n".join(needless) or 0)

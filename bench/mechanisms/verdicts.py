@@ -1,4 +1,4 @@
-"""`python -m bench.verdicts OTHER [PATH ...]`: fail if a verdict of another version is lost.
+"""`python -m bench verdicts OTHER [PATH ...]`: fail if a verdict of another version is lost.
 
 It checks the shipped specs and models, the benchmarks and any further paths, with default reductions on
 one thread. The other version runs only where this one leaves a property unknown. If it decides that
@@ -19,12 +19,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import TypeAlias
 
-from bench.baseline.records import TOLERANCE
-from bench.ladder.cases import Case, list_verdict_cases
-from bench.peers.asked import page_parser
-from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
-from bench.peers.workloads import ROOT, workloads
+from bench import ROOT
+from bench.designs.ladder.cases import Case, list_verdict_cases
+from bench.machine import heading
+from bench.mechanisms.baseline.records import TOLERANCE
+from bench.options import page_parser
+from bench.page import put, render_section, table
+from bench.peers.workloads import workloads
 from dsmc import Mistakes, load
 
 DECIDED, LOST, OPEN = "decided", "lost", "unknown, and no better in the other version"
@@ -76,7 +77,7 @@ def compare(case: Case, ours: Decide, other: Decide, limit: int) -> tuple[str, l
 @contextmanager
 def start_worker(tree: Path) -> Iterator[Decide]:
     """Run the dsmc of a source tree."""
-    command = [sys.executable, "-P", str(Path(__file__).with_name("worker.py"))]
+    command = [sys.executable, "-P", str(Path(__file__).with_name("verdict_worker.py"))]
     environment = {**os.environ, "PYTHONPATH": str(tree.resolve())}
     pipe = subprocess.PIPE
     with (
@@ -98,12 +99,11 @@ def start_worker(tree: Path) -> Iterator[Decide]:
 
 def main() -> None:
     """Compare the selected models."""
-    parser = page_parser("bench.verdicts", "Fail if a verdict of another version is lost.")
+    parser = page_parser("verdicts", "Fail if a verdict of another version is lost.")
     add = parser.add_argument
     add("other", type=Path, help="the source tree of the other version")
     add("paths", type=Path, nargs="*", help="further specs, or folders of them")
     add("--limit", type=int, default=30, help="CPU seconds per check")
-    parser.set_defaults(output=ROOT / "out" / "verdicts.md")
     args = parser.parse_args()
     own = [ROOT / folder for folder in ("specs", "models", "bench")]
     cases = [case for case in list_cases([*own, *args.paths]) if args.only.search(case.name)]
@@ -123,7 +123,3 @@ def main() -> None:
     put(args.output, render_section("Verdicts of another version", method, lines, _NOTES))
     print(summary)
     sys.exit(bool(counts[LOST]))
-
-
-if __name__ == "__main__":
-    main()

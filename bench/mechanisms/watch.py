@@ -1,6 +1,6 @@
 """What `dsmc check --watch` saves, and whether the watcher grows.
 
-`python -m bench.watch [SPEC...]`. For each spec, a plain check and a save take turns. The time of a
+`python -m bench watch [SPEC...]`. For each spec, a plain check and a save take turns. The time of a
 save runs until the watcher says that the check has finished. Neither uses cached results, as after a
 real edit. The benchmark fails if their verdicts differ, or if the watcher grows over many saves.
 """
@@ -19,7 +19,7 @@ from pathlib import Path
 from statistics import geometric_mean, median
 from typing import NamedTuple
 
-from bench.peers.workloads import ROOT
+from bench import ROOT
 from tests.support.watching import Watcher
 
 SPECS = [
@@ -124,7 +124,3 @@ def main() -> None:
         print(f"a save over a plain check, geometric mean: wall {wall:.2f}, CPU {cpu:.2f}")
         if options.saves:
             measure_growth(home / "growth.dsm", options.saves)
-
-
-if __name__ == "__main__":
-    main()

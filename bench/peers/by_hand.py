@@ -6,9 +6,9 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.peers.processes import Ran, run
 from bench.peers.tools import Measured, Verdict, built
 from bench.peers.workloads import HERE, Workload
+from bench.processes import Ran, run
 
 
 @dataclass(frozen=True)

@@ -3,24 +3,16 @@
 from __future__ import annotations
 
 import functools
-import json
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from bench.peers.processes import Ran, run
+from bench import ROOT
 from bench.peers.tools import Measured, Verdict, named
-from bench.peers.workloads import ROOT, Workload
-
-
-def invoke(python: str = sys.executable) -> tuple[str, ...]:
-    """Return the command of the dsmc that an interpreter has installed, whatever the working directory."""
-    return (python, "-P", "-m", "dsmc")
-
-
-CHECK = (*invoke(), "check")
+from bench.peers.workloads import Workload
+from bench.processes import CHECK, Ran, prepare, reported, run
 
 
 @dataclass(frozen=True)
@@ -40,30 +32,11 @@ class Asked:
             yield from ("--property", name)
 
 
-def prepare(folder: Path, limit: float, python: str = sys.executable) -> None:
-    """Compile what is the same for all specs, and keep it in the folder."""
-    dsmc = invoke(python)
-    run([*dsmc, "cache", "--prepare"], ROOT, limit, DSMC_CACHE=str(folder))
-    # A first check builds the parser's tables, unless the installed ones fit.
-    run([*dsmc, "check", "specs/tcommit.dsm", "--no-cache"], ROOT, limit, DSMC_CACHE=str(folder))
-
-
 def compiled(asked: Asked, folder: Path, limit: float) -> None:
     """Compile what a search of this spec needs, and keep it in the folder."""
     wanted = (str(asked.spec), *asked.constants, *asked.properties)
     command = [sys.executable, "-m", "bench.peers.compiled", *wanted]
     run(command, ROOT, limit, DSMC_CACHE=str(folder))
-
-
-def reported(command: Sequence[str], folder: Path, limit: float) -> tuple[Ran, Any]:
-    """One process, which keeps what it wants to keep in the folder, and its report; none, if it did not
-    come to that.
-    """
-    ran = run(command, ROOT, limit, DSMC_CACHE=str(folder))
-    if ran.cut_off or not ran.text.startswith("["):  # a report, whatever the verdict
-        return ran, None
-    (report,) = json.loads(ran.text)
-    return ran, report
 
 
 def unreported(ran: Ran) -> Measured:

@@ -1,4 +1,4 @@
-"""`python -m bench.peers`: measure, write the table, and fail if a tool found something else."""
+"""`python -m bench peers`: measure, write the table, and fail if a tool found something else."""
 
 from __future__ import annotations
 
@@ -8,12 +8,11 @@ import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from bench.peers.asked import is_there, is_wanted, parser, runs
+from bench.machine import Others, heading
+from bench.page import MAIN_PAGE, put
 from bench.peers.by_hand import ByHand
 from bench.peers.dsmc_check import Dsmc, offers
-from bench.peers.machine import Others, heading
-from bench.peers.measuring import filled
-from bench.peers.page import MAIN_PAGE, put
+from bench.peers.measuring import filled, is_there, is_wanted, parser, runs
 from bench.peers.rumur import Rumur
 from bench.peers.spin import Spin
 from bench.peers.table import Row, is_wrong, render
@@ -39,7 +38,7 @@ def main() -> None:
 
 def _arguments() -> argparse.Namespace:
     options = parser(
-        "bench.peers",
+        "peers",
         "Compare dsmc with SPIN, Rumur, TLC and a special-purpose C program.",
         "TLC needs the variables TLC_JAR (tla2tools.jar) and EXAMPLES (a checkout of the "
         "TLA+ Examples); the other tools are found on PATH. With --all, Rumur and TLC also run "
@@ -78,7 +77,3 @@ def _tlc(threads: Sequence[int]) -> Iterator[Tool]:
 def _path(variable: str) -> Path | None:
     value = os.environ.get(variable)
     return Path(value).resolve() if value else None
-
-
-if __name__ == "__main__":
-    main()

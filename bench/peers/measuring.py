@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import argparse
+import shutil
 import tempfile
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Protocol, TypeVar
 
+from bench.options import page_parser
 from bench.peers.tools import Measured, Verdict
+from bench.peers.workloads import Tier
 
 #: A run of so many seconds is not repeated.
 _LONG = 60
@@ -79,3 +82,37 @@ def _told(found: Measured) -> str:
     states = "" if found.states is None else f"{found.states:,} states, "
     search = "" if found.search is None else f" ({found.search:.3f} s of search)"
     return f"{found.verdict.value}, {states}{found.whole:.2f} s{search}"
+
+
+def parser(prog: str, description: str, epilog: str = "") -> argparse.ArgumentParser:
+    """The options of those beside other model checkers."""
+    made = page_parser(prog, description, epilog)
+    add = made.add_argument
+    add("--runs", type=int, default=1, help="repeat short runs and report the fastest")
+    add("--limit", type=float, default=600, help="time limit per run, in seconds")
+    sizes = made.add_mutually_exclusive_group()
+    sizes.add_argument("--quick", action="store_true", help="small sizes only")
+    sizes.add_argument("--all", action="store_true", help="all sizes")
+    return made
+
+
+def runs(wanted: argparse.Namespace) -> str:
+    """How often each was run."""
+    return "one run of each" if wanted.runs == 1 else f"the fastest of {wanted.runs} runs"
+
+
+def is_wanted(name: str, tier: Tier, wanted: argparse.Namespace) -> bool:
+    """By its name, if names are given, and by its size, if sizes are."""
+    if wanted.quick:
+        sizes: set[Tier] = {Tier.QUICK}
+    else:
+        sizes = set(Tier) if wanted.all or wanted.only.pattern else {Tier.SHORT}
+    return tier in sizes and wanted.only.search(name) is not None
+
+
+def is_there(tool: str, *programs: str) -> bool:
+    """Are the programs of a tool there?"""
+    missing = [program for program in programs if not shutil.which(program)]
+    if missing:
+        print(f"skipping {tool}: {' and '.join(missing)} not found")
+    return not missing

@@ -6,9 +6,9 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.peers.processes import Ran
 from bench.peers.tools import Measured, Verdict, built, named
 from bench.peers.workloads import HERE, Workload
+from bench.processes import Ran
 
 _GCC = "gcc -std=gnu11 -O3 -mcx16 -w -o model model.c -lpthread -latomic"
 

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.peers.processes import Ran
 from bench.peers.tools import Measured, Verdict, built
 from bench.peers.workloads import HERE, Workload
+from bench.processes import Ran
 
 MODELS = HERE / "promela"
 #: Only assertions and deadlocks are looked for; every step of every state is taken.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from bench.peers.page import digits, render_section, table
+from bench.page import digits, render_section, table
 from bench.peers.tools import Measured, Tool, Verdict
 from bench.peers.workloads import Workload
 

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from bench.peers.processes import Ran, run
 from bench.peers.tools import Measured, Verdict, named
 from bench.peers.workloads import HERE, Workload
+from bench.processes import Ran, run
 
 #: Where the TLA+ Examples have the modules that those in `tla/` extend.
 _EXAMPLES = ("transaction_commit", "ewd840", "Paxos", "chang_roberts")

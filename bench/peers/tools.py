@@ -11,8 +11,8 @@ from enum import Enum
 from pathlib import Path
 from typing import Protocol
 
-from bench.peers.processes import Ran, run
 from bench.peers.workloads import Workload
+from bench.processes import Ran, run
 
 
 class Verdict(Enum):

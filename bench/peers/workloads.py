@@ -7,7 +7,8 @@ from dataclasses import dataclass
 from enum import IntEnum
 from pathlib import Path
 
-ROOT = Path(__file__).parents[2]
+from bench import ROOT
+
 HERE = ROOT / "bench" / "peers"
 SPECS = ROOT / "specs"
 

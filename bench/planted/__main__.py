@@ -6,9 +6,9 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from bench.peers.asked import page_parser
-from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
+from bench.machine import heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
 from bench.planted.edits import Edit, Skip
 from bench.planted.faults import SAMPLE
 from bench.planted.planting import plant

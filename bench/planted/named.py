@@ -14,10 +14,10 @@ from contextlib import suppress
 
 import pytest
 
-from bench.peers.asked import page_parser
-from bench.peers.machine import heading
-from bench.peers.page import put, render_section, table
-from bench.peers.workloads import ROOT
+from bench import ROOT
+from bench.machine import heading
+from bench.options import page_parser
+from bench.page import put, render_section, table
 from bench.planted.conditions import collect_uncaught
 from bench.planted.edits import Fault
 from bench.planted.faults import FAULTS

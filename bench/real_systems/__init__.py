@@ -1,1 +1,1 @@
-"""The cost of log validation."""
+"""Benchmarks of the commands that check running programs and their recordings."""

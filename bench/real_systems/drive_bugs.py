@@ -1,4 +1,4 @@
-"""Count the planted bugs that `dsmc drive` finds with default options: `python -m bench.drive_bugs`."""
+"""Count the planted bugs that `dsmc drive` finds with default options: `python -m bench drive_bugs`."""
 
 from __future__ import annotations
 
@@ -16,8 +16,8 @@ from unittest import mock
 
 import click
 
-from bench.peers.machine import Others, heading
-from bench.peers.page import locate_page, put, render_section, table
+from bench.machine import Others, heading
+from bench.page import locate_page, put, render_section, table
 from dsmc.analyses.testgen.choose import Walker
 from dsmc.analyses.testgen.external import api
 from dsmc.analyses.testgen.external.protocol import Timeouts
@@ -28,7 +28,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.compile import load
 
-FOLDER = Path(__file__).parent
+FOLDER = Path(__file__).with_name("programs")
 _SEEDS = (0, 1, 2)
 
 
@@ -55,7 +55,7 @@ _PROGRAMS = {
 }
 _DEFAULTS: dict[Any, Any] = {option.name: option.default for option in drive.params}
 _COLUMNS = ("Program", "Missed", "Seed", "Planted", "Required", "Found", "Latest run", "Seconds")
-_NOTES = """The programs are in `bench/drive_bugs/`, and `BUG=name` plants a bug. They are an order
+_NOTES = """The programs are in `bench/real_systems/programs/`, and `BUG=name` plants a bug. They are an order
 service with a database, a queue and a remote call; fees with real amounts; a quorum write with guards; and
 a wallet with an outbox and an idempotent consumer. The bugs were written for this project. They are
 model-labelled, and were known while `drive` was improved, so expect a lower share on new code.
@@ -120,7 +120,7 @@ def find_bugs(program: str, bugs: list[str], seed: int) -> Findings:
 
 @click.command()
 @click.option("--only", default="", metavar="REGEX", help="The programs to test.")
-@click.option("--output", type=Path, default=locate_page("bench.drive_bugs"))
+@click.option("--output", type=Path, default=locate_page("drive_bugs"))
 def main(only: str, output: Path) -> None:
     """Update the results page, and fail if a seed finds too few bugs."""
     if not shutil.which("node"):
@@ -152,7 +152,3 @@ def main(only: str, output: Path) -> None:
     )
     if failed:
         raise click.ClickException(f"too few bugs were found: {', '.join(failed)}")
-
-
-if __name__ == "__main__":
-    main()

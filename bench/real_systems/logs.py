@@ -1,4 +1,4 @@
-"""`python -m bench.logs`: how `dsmc log check` scales on the logs of etcd, an order saga and an outbox."""
+"""`python -m bench logs`: how `dsmc log check` scales on the logs of etcd, an order saga and an outbox."""
 
 from __future__ import annotations
 
@@ -14,11 +14,11 @@ from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.peers.asked import page_parser
-from bench.peers.machine import Others, heading
-from bench.peers.page import digits, put, render_section, table
+from bench import ROOT
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import digits, put, render_section, table
 
-ROOT = Path(__file__).resolve().parents[2]
 RECORDING = ROOT / "tests/data/logs/long"
 ETCD_SHARES = (0.1, 1)
 SKEWS = ("1s", "any")
@@ -157,7 +157,7 @@ def measure(options: list[str], write: Callable[[Path], list[Path]]) -> Measurem
 
 def main() -> None:
     """Write the section, and fail if a target is missed."""
-    wanted, others = page_parser("bench.logs", "Measure log validation.").parse_args(), Others()
+    wanted, others = page_parser("logs", "Measure log validation.").parse_args(), Others()
     rows = {skew: [measure_etcd(share, skew) for share in ETCD_SHARES] for skew in SKEWS}
     few, many = measure_saga(1), measure_saga(10)
     flat, shop = measure_shop()
@@ -191,7 +191,3 @@ def main() -> None:
             for small, large in rows.values()
         )
     )
-
-
-if __name__ == "__main__":
-    main()

@@ -1,6 +1,6 @@
 """Does PostgreSQL prevent what is published of its isolation levels?
 
-`python -m bench.postgres` starts a server of its own, in a folder that is removed afterwards, runs the
+`python -m bench postgres` starts a server of its own, in a folder that is removed afterwards, runs the
 schedules of Hermitage at each level and compares what occurred with the table. It needs `initdb`,
 `postgres` and `psql`; without them it says so and does nothing. Given a file name, it also writes the
 server's answers there.
@@ -8,12 +8,12 @@ server's answers there.
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import queue
 import shutil
 import subprocess
-import sys
 import tempfile
 import threading
 import time
@@ -21,7 +21,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from bench.hermitage import POSTGRESQL, SCHEDULES, SETUP, Answers, Schedule
+from bench.real_systems.hermitage import POSTGRESQL, SCHEDULES, SETUP, Answers, Schedule
 
 PROGRAMS = ("initdb", "postgres", "psql")
 PATIENCE = 180.0  # seconds for the server to start, or to answer; only a failure takes that long
@@ -229,7 +229,10 @@ def record(folder: Path, path: Path) -> None:
     path.write_text("".join(lines))
 
 
-def main(output: str = "") -> int:
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("output", nargs="?", help="a file for the answers of the server")
+    output = parser.parse_args().output
     missing = [name for name in PROGRAMS if program(name) is None]
     if missing:
         print(f"PostgreSQL is not installed: {', '.join(missing)} not found. Nothing was measured.")
@@ -238,7 +241,3 @@ def main(output: str = "") -> int:
         if output:
             record(folder, Path(output))
         return 0 if compared(folder) else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]))

@@ -412,7 +412,7 @@ def _lines(path: Path) -> int:
 
 @pytest.mark.usefixtures("second_worker")
 def test_threads_share_the_answers_of_observers(monkeypatch):
-    spec = ROOT / "bench/ladder/production/protocols/percolator.dsm"
+    spec = ROOT / "bench/designs/ladder/production/protocols/percolator.dsm"
     system = compile_job(next(job for job in load(spec) if job.name == "target"))
     layout, asked, make_resolver = Layout(system), [], library.make_resolver
 

@@ -10,11 +10,11 @@ import pytest
 from bench.peers.by_hand import ByHand
 from bench.peers.dsmc_check import Dsmc
 from bench.peers.measuring import better
-from bench.peers.processes import run
 from bench.peers.spin import Spin
 from bench.peers.table import Row, cell, is_wrong, render
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import SYSTEMS, Size, System, Tier, Workload, workloads
+from bench.processes import run
 from dsmc import Options, Overrides, load
 from dsmc.checker.api import Report, check, compile_job
 from dsmc.frontend.project import Job

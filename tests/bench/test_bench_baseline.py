@@ -2,10 +2,16 @@
 
 import pytest
 
-from bench.baseline import small
-from bench.baseline.costs import Costs, find_growth
-from bench.baseline.records import FILE, Record, find_regression, read_records, write_records
-from bench.baseline.rows import list_rows, measure_row
+from bench.mechanisms.baseline import small
+from bench.mechanisms.baseline.costs import Costs, find_growth
+from bench.mechanisms.baseline.records import (
+    FILE,
+    Record,
+    find_regression,
+    read_records,
+    write_records,
+)
+from bench.mechanisms.baseline.rows import list_rows, measure_row
 
 COSTS = Costs(modules=600, programs=2, nodes=1000, code_bytes=5000)
 VERDICTS = {"p": "holds", "available(h, majority)": "violated"}
@@ -43,7 +49,7 @@ def test_a_file_without_costs_is_compared_by_work(tmp_path):
 
 @pytest.mark.parametrize("name", small.CHECKS)
 def test_a_small_check_imports_and_translates_no_more_than_recorded(name):
-    """If the growth is intended, run `python -m bench.baseline.small`."""
+    """If the growth is intended, run `python -m bench small_baseline`."""
     costs = small.measure_check(name)
     assert all(costs)
     assert not find_growth(small.read_costs()[name], costs, small.TOLERANCE)

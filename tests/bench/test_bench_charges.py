@@ -2,8 +2,7 @@
 
 import pytest
 
-from bench.charges import Phase, Profile, list_phases
-from bench.charges.__main__ import render_row
+from bench.mechanisms.charges import Phase, Profile, list_phases, render_row
 from dsmc import Options, load
 from dsmc.checker.api import check
 

@@ -5,7 +5,7 @@ import tomllib
 
 import pytest
 
-from bench.drive_bugs.__main__ import _DEFAULTS, FOLDER, find_bugs
+from bench.real_systems.drive_bugs import _DEFAULTS, FOLDER, find_bugs
 
 
 @pytest.mark.not_in_ci("orders", "quorum")

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.field.__main__ import DRAFTS, Result, check_draft, render_results, summarise
+from bench.designs.field import DRAFTS, Result, check_draft, render_results, summarise
 
 QUICK = Result("quick_fixed", seconds=1)
 SLOW = Result("slow_bug", seconds=9, violated=["safe"])

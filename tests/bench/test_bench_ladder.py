@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
-from bench.ladder.__main__ import main
-from bench.ladder.cases import DESIGNS, list_spin_cases, list_verdict_cases
-from bench.ladder.measure import Outcome, Result, read_outcome
-from bench.ladder.tables import find_failures, render_spin, render_verdicts
+from bench.designs.ladder.cases import DESIGNS, list_spin_cases, list_verdict_cases
+from bench.designs.ladder.main import main
+from bench.designs.ladder.measure import Outcome, Result, read_outcome
+from bench.designs.ladder.tables import find_failures, render_spin, render_verdicts
 from bench.peers import spin
 from bench.peers.tools import Measured, Verdict, built
 from dsmc import Options, load
@@ -98,10 +98,12 @@ def test_a_row_gives_the_size_the_verdict_and_the_share_of_searches():
 def test_each_row_goes_to_its_page(only, own_rows, tmp_path, monkeypatch):
     pages = main_page, own_page = tmp_path / "main.md", tmp_path / "own.md"
     own_page.touch()
-    monkeypatch.setattr("bench.ladder.__main__.MAIN_PAGE", main_page)
-    monkeypatch.setattr("bench.ladder.__main__.locate_page", lambda _: own_page)
-    monkeypatch.setattr("bench.ladder.__main__.prepare", lambda *_: None)
-    monkeypatch.setattr("bench.ladder.measure.run_dsmc", lambda case, *_: replace(RAFT, case=case))
+    monkeypatch.setattr("bench.designs.ladder.main.MAIN_PAGE", main_page)
+    monkeypatch.setattr("bench.designs.ladder.main.locate_page", lambda _: own_page)
+    monkeypatch.setattr("bench.designs.ladder.main.prepare", lambda *_: None)
+    monkeypatch.setattr(
+        "bench.designs.ladder.measure.run_dsmc", lambda case, *_: replace(RAFT, case=case)
+    )
     monkeypatch.setattr("sys.argv", ["bench", "--budget", "60", "--only", f"protocol raft{only}"])
     with pytest.raises(SystemExit, match=r"^0$"):
         main()

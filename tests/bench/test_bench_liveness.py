@@ -7,12 +7,21 @@ from pathlib import Path
 
 import pytest
 
-from bench.liveness.questions import Question, questions
-from bench.liveness.table import ALONE, LIVES, SPINS_ALONE, SPINS_LIVES, Row, complaints, render
-from bench.peers.processes import run
+from bench.peers.liveness import (
+    ALONE,
+    LIVES,
+    SPINS_ALONE,
+    SPINS_LIVES,
+    Question,
+    Row,
+    complaints,
+    questions,
+    render,
+)
 from bench.peers.spin import Promela, verdict_of, verifier
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
+from bench.processes import run
 from dsmc import Options, Overrides, load
 from dsmc.checker.api import check
 

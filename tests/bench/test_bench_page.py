@@ -11,10 +11,9 @@ from pathlib import Path
 import pytest
 
 import dsmc
-from bench.peers.asked import is_wanted, parser
-from bench.peers.machine import heading
-from bench.peers.measuring import filled
-from bench.peers.page import MAIN_PAGE, digits, put, table
+from bench.machine import heading
+from bench.page import MAIN_PAGE, digits, put, table
+from bench.peers.measuring import filled, is_wanted, parser
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
 
@@ -97,7 +96,7 @@ def test_digits() -> None:
 
 def asked(*options: str, monkeypatch: pytest.MonkeyPatch) -> argparse.Namespace:
     monkeypatch.setattr("sys.argv", ["bench", *options])
-    return parser("bench.peers", "").parse_args()
+    return parser("peers", "").parse_args()
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from bench import postgres
-from bench.hermitage import POSTGRESQL, SCHEDULES, Answers
+from bench.real_systems import postgres
+from bench.real_systems.hermitage import POSTGRESQL, SCHEDULES, Answers
 
 INSTALLED = all(postgres.program(name) for name in postgres.PROGRAMS)
 BY_NAME = {schedule.name: schedule for schedule in SCHEDULES}
@@ -32,13 +32,14 @@ def test_without_a_server_it_says_so(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(postgres, "program", lambda name: None)
+    monkeypatch.setattr("sys.argv", ["bench"])
     assert postgres.main() == 0
     assert "initdb, postgres, psql not found" in capsys.readouterr().out
 
 
 @pytest.mark.skipif(not INSTALLED, reason="PostgreSQL is not installed")
 def test_a_real_server() -> None:
-    """All schedules at all levels: `make bench-postgres`."""
+    """All schedules at all levels: `python -m bench postgres`."""
     with postgres.server() as folder:
         for name, level in (("P4", "read committed"), ("P4", "repeatable read"),
                             ("G2-item", "repeatable read"), ("G2-item", "serializable")):  # fmt: skip

@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from bench.ladder.cases import Case as LadderCase
-from bench.reductions import ablation, retries
+from bench.designs.ladder.cases import Case as LadderCase
+from bench.mechanisms import ablation, retries
 
 
 def test_the_ablation_stops_at_the_cheapest_row_that_needs_a_reduction() -> None:

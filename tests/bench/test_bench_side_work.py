@@ -5,8 +5,7 @@ from unittest.mock import patch
 
 import pytest
 
-from bench.side_work import MECHANISMS, Run, disable, has_gain, list_verdicts
-from bench.side_work.__main__ import render_row
+from bench.mechanisms.side_work import MECHANISMS, Run, disable, has_gain, list_verdicts, render_row
 from dsmc import Limits, Options, Reductions, load
 from dsmc.checker.api import check
 from dsmc.checker.plan import schedule
@@ -49,7 +48,7 @@ def test_smaller_instances_can_be_disabled(check_digits):
 
 def test_hunts_can_be_disabled(check_digits, monkeypatch):
     run_at_once(monkeypatch, SideWorkKind.HUNTS, first=0.001)
-    monkeypatch.setattr("bench.side_work.list_shares", schedule.list_shares)
+    monkeypatch.setattr("bench.mechanisms.side_work.list_shares", schedule.list_shares)
 
     def list_reasons():
         return {attempt.reason for attempt in check_digits(50_000, on_smaller=None).attempts}

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from bench.start import DESIGNS, list_commands, measure
+from bench.designs.start import DESIGNS, list_commands, measure
 from tests.support.readme import README
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from bench.ladder.cases import Case
-from bench.verdicts.__main__ import DECIDED, LOST, OPEN, compare, start_worker
+from bench.designs.ladder.cases import Case
+from bench.mechanisms.verdicts import DECIDED, LOST, OPEN, compare, start_worker
 from tests.support.common import ROOT
 
 HOLDS, UNKNOWN = {"p": "holds"}, {"p": "unknown"}

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.wide import __main__ as wide
+from bench.designs.wide import main as wide
 from tests.support.common import list_models
 
 

@@ -14,14 +14,16 @@ from unittest import mock
 
 import pytest
 
-from bench import cluster, postgres
-from bench.ladder.cases import Case
+from bench.__main__ import BENCHMARKS, main
+from bench.designs.ladder.cases import Case
+from bench.mechanisms import cluster
 from bench.peers import dsmc_check
+from bench.real_systems import postgres
 from tests.support.common import ROOT
 
 TINY = Case("protocol tiny", ROOT / "specs/tcommit.dsm", body="expect all hold")
-#: The programs that benchmarks start.
-HELPERS = {"drive_bugs.wallet.__main__", "peers.compiled", "verdicts.worker"}
+#: The modules with a `main` that are no benchmarks, but programs that these start.
+HELPERS = {"mechanisms.verdict_worker"}
 
 
 def list_tiny(**_):
@@ -43,15 +45,13 @@ def select(rows, *arguments):
     return ["--only", rows, "--output", "PAGE", *arguments]
 
 
-#: A run of each benchmark, by its module below `bench`.
+#: A run of each benchmark, by its name.
 RUNS = {
-    "baseline.__main__": Run(
+    "baseline": Run(
         select("tiny", "--record"), r"protocol tiny\t[\d.]+\t", {"list_rows": list_tiny}
     ),
-    "baseline.small": Run([], r'"modules": [1-9]', {"FILE": "PAGE", "CHECKS": ["forgetful_voter"]}),
-    "charges.__main__": Run(
-        select("tiny"), r"protocol tiny \| none \| [\d.]+", {"list_rows": list_tiny}
-    ),
+    "small_baseline": Run([], r'"modules": [1-9]', {"FILE": "PAGE", "CHECKS": ["forgetful_voter"]}),
+    "charges": Run(select("tiny"), r"protocol tiny \| none \| [\d.]+", {"list_rows": list_tiny}),
     "cluster": Run(
         ["traffic"],
         r"bytes sent per state.*\n1 of 1 checks passed",
@@ -60,34 +60,34 @@ RUNS = {
             "PARTITIONS": [2],
         },
     ),
-    "drive_bugs.__main__": Run(
+    "drive_bugs": Run(
         select("fees"),
         r"Found, of 12 bugs: [1-9]",
         {"_SEEDS": [0], "_DEFAULTS": {"runs": 3, "start_timeout": 60, "step_timeout": 60}},
         is_installed=bool(shutil.which("node")),
     ),
-    "field.__main__": Run(select("tcommit"), r"decides 1 of 1 drafts", {"DRAFTS": [TINY.spec]}),
-    "growth.reach": Run(
+    "field": Run(select("tcommit"), r"decides 1 of 1 drafts", {"DRAFTS": [TINY.spec]}),
+    "reach": Run(
         select("causal processes", "--sizes", "1"), r"\| causal \| [\w ]+ \| \d+ \| [\d.]+ \|"
     ),
-    "histories.__main__": Run(
+    "histories": Run(
         select("64 pending|scaling: set"),
         r"(?s)\| set \| linearizable \| [\d.]+ → .*400 \| holds",
-        {"bench.histories.scaling.SIZES": (10, 100)},
+        {"bench.real_systems.histories.scaling.SIZES": (10, 100)},
     ),
-    "invariants.__main__": Run(
+    "invariants": Run(
         select("^(two_phase|tiny)$"),
         r"(?s)tcommit.dsm` \| proved.*two_phase \| proved",
         {"LARGE": {"tiny": "specs/tcommit.dsm"}},
     ),
-    "ladder.__main__": Run(
+    "ladder": Run(
         select("tiny", "--budget", "60"),
         r"protocol tiny \|.*\| holds \| [1-9]",
         {"list_verdict_cases": list_tiny},
     ),
     "lineage": Run(select("simple_deliv"), r"simple_deliv 4/2 \| lost \| violated \| [1-9]"),
-    "liveness.__main__": Run(select("ewd840_live N=3 liveness"), r"liveness \| holds \| 302 \|"),
-    "logs.__main__": Run(
+    "liveness": Run(select("ewd840_live N=3 liveness"), r"liveness \| holds \| 302 \|"),
+    "logs": Run(
         ["--output", "PAGE"],
         r"(?s)etcd.* \| [1-9][\d,]* → .*saga.* \| [1-9][\d,]* → .*outbox.* \| [1-9][\d,]* → ",
         {
@@ -98,58 +98,52 @@ RUNS = {
             "_TURNS": 1,
         },
     ),
-    "peers.__main__": Run(select("^twophase N=3$"), r"twophase N=3 \|.* 288 \|"),
-    "planted.__main__": Run(
-        select("a merged send", "--seed", "4", "--specs", "1"), r"1 generated specs caught \d of 1 "
-    ),
+    "peers": Run(select("^twophase N=3$"), r"twophase N=3 \|.* 288 \|"),
     "postgres": Run(
         [],
         r"P4 +NO +NO +yes +yes",
         {"SCHEDULES": [schedule for schedule in postgres.SCHEDULES if schedule.name == "P4"]},
         is_installed=all(map(postgres.program, postgres.PROGRAMS)),
     ),
-    "reductions.ablation": Run(
+    "ablation": Run(
         select("tiny", "--reductions", "symmetry"),
         r"(?s)rows decided: 1 of 1.*\| symmetry \|",
         {"list_verdict_cases": list_tiny},
     ),
-    "reductions.retries": Run(select("earlier stages"), r"workflow \| [1-9]\d* \| [1-9]"),
-    "side_work.__main__": Run(select("^lookahead$", "--limit", "0.5"), r"\| lookahead \|.* \| \d"),
+    "retries": Run(select("earlier stages"), r"workflow \| [1-9]\d* \| [1-9]"),
+    "side_work": Run(select("^lookahead$", "--limit", "0.5"), r"\| lookahead \|.* \| \d"),
     "start": Run(select("causal_chat, fixed"), r"causal_chat, fixed \| [\d.]+ \|", {"_ROUNDS": 1}),
-    "verdicts.__main__": Run(
-        [str(ROOT), *select("tiny")], r"decided: 1;", {"list_cases": lambda _: [TINY]}
-    ),
+    "verdicts": Run([str(ROOT), *select("tiny")], r"decided: 1;", {"list_cases": lambda _: [TINY]}),
     "watch": Run(
         [str(TINY.spec), "--rounds", "1", "--saves", "1", "--threads", "1"],
         r"(?s)geometric mean: wall \d.*the watcher over 1 saves: \d",
         {"WARM_UP": 1},
     ),
-    "wide.__main__": Run(
+    "wide": Run(
         select("approval_threshold fixed$"), r"\| fixed \| holds \| [\d,]+ \| [\d,]+ \| [\d.]+ \|"
     ),
 }
-#: It starts pytest, so `tests/project/test_planted_faults.py` runs it in a process of its own.
-TESTED_ELSEWHERE = {"planted.named"}
 
 
-def test_every_benchmark_has_a_tiny_run():
+def test_every_benchmark_is_listed_and_has_a_tiny_run():
+    folders = {benchmark.folder for benchmark in BENCHMARKS.values()}
     programs = {
         ".".join(path.relative_to(ROOT / "bench").with_suffix("").parts)
-        for path in ROOT.glob("bench/**/*.py")
-        if path.stem == "__main__" or b'__name__ == "__main__"' in path.read_bytes()
+        for folder in folders
+        for path in ROOT.glob(f"bench/{folder}/**/*.py")
+        if b"\ndef main(" in path.read_bytes()
     }
-    assert programs - HELPERS == {*RUNS, *TESTED_ELSEWHERE}
+    assert programs - HELPERS == {benchmark.module for benchmark in BENCHMARKS.values()}
+    assert RUNS.keys() == BENCHMARKS.keys()
 
 
-@pytest.mark.not_in_ci(
-    but=["baseline.small", "cluster", "ladder.__main__", "lineage", "reductions.retries"]
-)
+@pytest.mark.not_in_ci(but=["small_baseline", "cluster", "ladder", "lineage", "retries"])
 @pytest.mark.parametrize("name", RUNS)
 def test_a_benchmark_measures_something(name, tmp_path, monkeypatch, capsys):
     run = RUNS[name]
     if not run.is_installed:
-        pytest.skip(f"a program that bench.{name} needs is not installed")
-    module = importlib.import_module(f"bench.{name}")
+        pytest.skip(f"a program that `{name}` needs is not installed")
+    module = importlib.import_module(f"bench.{BENCHMARKS[name].module}")
     page = tmp_path / "page.md"
     for target, value in run.smaller.items():
         full_name = target if "." in target else f"{module.__name__}.{target}"
@@ -158,13 +152,10 @@ def test_a_benchmark_measures_something(name, tmp_path, monkeypatch, capsys):
         if hasattr(user, "prepare"):  # it only takes work out of the times
             monkeypatch.setattr(user, "prepare", lambda folder, *_: folder.mkdir(exist_ok=True))
     arguments = [str(page) if word == "PAGE" else word for word in run.arguments]
-    monkeypatch.setattr(sys, "argv", ["bench", *arguments])
+    monkeypatch.setattr(sys, "argv", ["bench", name, *arguments])
 
     # The exit code says whether a goal was missed, which a tiny input may well do.
-    with mock.patch.dict(os.environ):
-        try:
-            ending = module.main()
-        except SystemExit as error:
-            ending = error.code
+    with mock.patch.dict(os.environ), pytest.raises(SystemExit) as ending:
+        main()
     output = page.read_text(encoding="utf-8") if page.exists() else capsys.readouterr().out
-    assert re.search(run.figure, output), f"{output}\n{ending}"
+    assert re.search(run.figure, output), f"{output}\n{ending.value.code}"

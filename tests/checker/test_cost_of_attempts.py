@@ -154,7 +154,7 @@ def test_a_costly_first_search_goes_on_only_if_its_levels_shrink():
 def test_observers_end_the_first_search_at_the_same_point_in_each_check(monkeypatch, second_worker):
     second_worker.is_miniature = True
     monkeypatch.setattr(schedule, "MOST_UNREDUCED_WORK", 0.2)
-    (job,) = load(ROOT / "bench/side_work/hold_back.dsm", Overrides(("N=4",)))
+    (job,) = load(ROOT / "bench/mechanisms/side_work/hold_back.dsm", Overrides(("N=4",)))
     # The second check finds the observers' answers in their memo tables.
     first, second = (check(job, Options(("causal_order",), threads=n)) for n in (1, 2))
     assert first.result("causal_order").verdict is Verdict.HOLDS
@@ -183,7 +183,9 @@ def test_only_wide_values_that_reach_a_history_are_charged(top, value, calls):
 @pytest.mark.not_in_ci("2", "3", "4", "6", "7", "8")
 @pytest.mark.parametrize("digits", range(1, 10))
 def test_amounts_of_any_size_in_a_history_need_few_states(digits):
-    (job,) = load(ROOT / "bench/side_work/wide_transfer.dsm", Overrides((f"TOP={10**digits}",)))
+    (job,) = load(
+        ROOT / "bench/mechanisms/side_work/wide_transfer.dsm", Overrides((f"TOP={10**digits}",))
+    )
     report = check(job, Options(threads=1))
     assert {result.verdict for result in report.results} == {Verdict.HOLDS}
     assert report.most_states < 20_000

@@ -216,7 +216,7 @@ def test_the_echo_is_never_stuck(job):
 
 
 def test_after_a_failed_proof_a_part_of_the_graph_shows_the_stuck_state():
-    (job,) = load(ROOT / "bench/side_work/forgetful_counter.dsm")
+    (job,) = load(ROOT / "bench/mechanisms/side_work/forgetful_counter.dsm")
     options = Options(threads=1, hunt=False, minimise=False, limits=Limits(states=1_000_000))
     report = check(job, options, on_smaller=None)
     assert report.result("exact").word == "violated"

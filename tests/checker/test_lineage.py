@@ -32,7 +32,7 @@ from tests.support.common import ROOT, TooLarge, system_of
 from tests.support.generator.shapes.calls import write_gossip
 from tests.support.lineages import assert_proofs, fewest, learning
 
-PROGRAMS = ROOT / "bench/lineage"
+PROGRAMS = ROOT / "bench/mechanisms/lineage"
 Lowered = Callable[..., System]
 
 

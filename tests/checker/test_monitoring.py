@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from bench.ladder.cases import SPECS
+from bench.designs.ladder.cases import SPECS
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, compile_job, load

@@ -175,7 +175,7 @@ def test_a_path_that_does_not_lift_is_sought_again_in_single_steps(run, monkeypa
 
 
 def test_a_join_needs_no_more_states_than_at_rest():
-    (job,) = load(ROOT / "bench/side_work/join.dsm")
+    (job,) = load(ROOT / "bench/mechanisms/side_work/join.dsm")
     report = check(job, Options(threads=1, limits=Limits(states=120_000)), on_smaller=None)
     assert get_result(report, "ends").word == "holds"
     assert [graph.states for graph in list_merged_graphs(report)] == [report.statistics.states]

@@ -85,7 +85,7 @@ def test_a_stale_read_behind_a_polling_job(monkeypatch):
     monkeypatch.setattr(
         "dsmc.checker.explanations.smaller.trials.Trials.proceed", lambda *_, **__: ""
     )
-    (job,) = load(ROOT / "bench/side_work/recovery_poll.dsm")
+    (job,) = load(ROOT / "bench/mechanisms/side_work/recovery_poll.dsm")
     options = Options(threads=1, properties=("serializable",), limits=Limits(states=6_000))
     result = check(job, options).results[0]
     assert (result.name, result.word) == ("serializable", "violated")

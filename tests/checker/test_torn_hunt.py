@@ -20,7 +20,7 @@ scenario keeps_two { ...; expect kept() == 2 }
 
 
 def test_one_of_twenty_entries_is_found_among_few_states():
-    report = api.check(dsmc.load(ROOT / "bench/side_work/torn_rows.dsm")[0])
+    report = api.check(dsmc.load(ROOT / "bench/mechanisms/side_work/torn_rows.dsm")[0])
     assert words(report) == {"whole": "violated"}
     assert report.statistics.states < 100
     assert not report.result("whole").shortest

@@ -15,7 +15,7 @@ from tests.support.common import MODELS, PARTS, ROOT, SPECS, VARIED_SPECS
 from tests.support.manual import EXAMPLES
 
 PRELUDE = sorted((ROOT / "dsmc" / "frontend" / "prelude").glob("*.dsm"))
-PEERS = sorted((ROOT / "bench").glob("*/*.dsm"))
+PEERS = sorted([*ROOT.glob("bench/*/*.dsm"), *ROOT.glob("bench/*/*/*.dsm")])
 SHIPPED = [*SPECS, *PARTS, *MODELS, *PEERS, *PRELUDE]
 TEXTS = [p.read_text(encoding="utf-8") for p in SHIPPED] + EXAMPLES
 NAMES = [f"{p.parent.name}/{p.stem}" for p in SHIPPED] + [f"docs {i}" for i in range(len(EXAMPLES))]

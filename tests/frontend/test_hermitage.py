@@ -1,13 +1,13 @@
 """The component `Database` answers the Hermitage schedules as PostgreSQL does.
 
-`python -m bench.postgres FILE` records the server's answers.
+`python -m bench postgres FILE` records the server's answers.
 """
 
 import json
 
 import pytest
 
-from bench.hermitage import POSTGRESQL, SCHEDULES
+from bench.real_systems.hermitage import POSTGRESQL, SCHEDULES
 from tests.support.common import ROOT
 from tests.support.sql_sessions import LEVELS, list_outcomes
 

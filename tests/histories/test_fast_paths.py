@@ -8,8 +8,8 @@ from itertools import pairwise
 
 import pytest
 
-from bench.histories import stores
-from bench.histories.scaling import generate
+from bench.real_systems.histories import stores
+from bench.real_systems.histories.scaling import generate
 from dsmc.base.frozen import replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency.workloads import counter_bounds

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from hypothesis import given, settings
 
-from bench.histories.clients import Clients, registers
+from bench.real_systems.histories.clients import Clients, registers
 from dsmc.histories.budget import Budget
 from dsmc.histories.linearization import lazily
 from dsmc.histories.linearization.blocks import IMPOSSIBLE

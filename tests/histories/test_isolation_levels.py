@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from bench.histories.stores import by_session, history
+from bench.real_systems.histories.stores import by_session, history
 from dsmc.base.frozen import replace
 from dsmc.histories.findings import strongest
 from dsmc.histories.isolation.dependencies import WHOLE, Orders, known_edges

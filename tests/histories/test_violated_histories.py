@@ -5,7 +5,7 @@ import json
 import pytest
 from click.testing import CliRunner
 
-from bench.histories.violations import WORKLOADS, Workload
+from bench.real_systems.histories.violations import WORKLOADS, Workload
 from dsmc.cli import main
 from dsmc.histories.budget import Budget
 from dsmc.histories.consistency import sequential

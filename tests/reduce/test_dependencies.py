@@ -110,7 +110,7 @@ guarantee serializable(h)
 @pytest.mark.not_in_ci("false")
 @pytest.mark.parametrize(("waits", "word"), [("true", "holds"), ("false", "violated")])
 def test_percolator_needs_no_observer(spec, waits, word):
-    text = (ROOT / "bench/ladder/production/protocols/percolator.dsm").read_text()
+    text = (ROOT / "bench/designs/ladder/production/protocols/percolator.dsm").read_text()
     text = text.partition("\nmodel")[0].replace("READS_WAIT = true", f"READS_WAIT = {waits}")
     (job,) = load(spec(text))
     reductions = at_once(Reductions(nonblocking=False))

@@ -2,7 +2,7 @@
 
 import pytest
 
-from bench.ladder.cases import SPECS
+from bench.designs.ladder.cases import SPECS
 from dsmc import Options, load
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check

@@ -5,7 +5,7 @@ from contextlib import suppress
 
 import pytest
 
-from bench.ladder.cases import SPECS
+from bench.designs.ladder.cases import SPECS
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check, load
 from dsmc.checker.options import Options

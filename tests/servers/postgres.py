@@ -10,7 +10,7 @@ import sys
 from collections import Counter
 from pathlib import Path
 
-from bench.postgres import server
+from bench.real_systems.postgres import server
 from tests.servers.database_model import explain_missing
 from tests.servers.postgres_runs import Database
 from tests.servers.sql_programs import AIMED, generate_program

@@ -6,7 +6,7 @@ import struct
 from contextlib import suppress
 from typing import NamedTuple
 
-from bench.postgres import PATIENCE
+from bench.real_systems.postgres import PATIENCE
 
 #: The SQLSTATE of a connection that has ended.
 CONNECTION_FAILURE = "08006"
@@ -19,7 +19,7 @@ class Reply(NamedTuple):
 
 
 class Connection:
-    """A connection to the server that `bench.postgres.server` has started in a folder."""
+    """A connection to the server that `bench.real_systems.postgres.server` has started in a folder."""
 
     def __init__(self, folder):
         self._socket = socket.socket(socket.AF_UNIX)

@@ -10,7 +10,7 @@ import graphlib
 import time
 from contextlib import ExitStack, closing
 
-from bench.postgres import PATIENCE
+from bench.real_systems.postgres import PATIENCE
 from tests.servers.postgres_client import CONNECTION_FAILURE, Connection
 from tests.servers.sql_programs import Script, parse_program, parse_statement
 

@@ -12,7 +12,7 @@ from contextlib import suppress
 
 import pika
 
-from bench.postgres import PATIENCE, waited
+from bench.real_systems.postgres import PATIENCE, waited
 from tests.servers.rabbitmq_server import HOST
 
 ITEMS = range(1, 7)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import psutil
 
-from bench.postgres import waited
+from bench.real_systems.postgres import waited
 
 HOST = "127.0.0.1"
 _NODE = "dsmc@localhost"

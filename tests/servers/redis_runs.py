@@ -11,7 +11,7 @@ from contextlib import contextmanager
 
 import redis
 
-from bench.postgres import waited
+from bench.real_systems.postgres import waited
 from tests.servers.cutting_proxy import HOST, Cut, run_cutting_proxy
 from tests.servers.etcd_client import KEYS, Request
 from tests.servers.etcd_runs import Event

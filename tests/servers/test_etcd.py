@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from bench.postgres import waited
+from bench.real_systems.postgres import waited
 from tests.servers.cutting_proxy import HOST, Cut, run_cutting_proxy
 from tests.servers.etcd import CLIENTS, TTLS, collect_runs, count_events, explain_missing
 from tests.servers.etcd_client import ALL_KEYS, PATIENCE, Request, post

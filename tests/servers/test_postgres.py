@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from bench import postgres
+from bench.real_systems import postgres
 from tests.servers.database_model import ERRORS, explain_missing
 from tests.servers.postgres import collect_runs, generate_programs, list_features
 from tests.servers.postgres_runs import Database, write_sql

@@ -5,7 +5,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
-from bench import postgres
+from bench.real_systems import postgres
 from tests.servers.postgres_client import Connection
 from tests.servers.rabbitmq_runs import Consumer, connect
 from tests.servers.rabbitmq_server import find_server, run_server

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import islice
 
-from bench.lineage import all_runs
+from bench.mechanisms.lineage import all_runs
 from dsmc.checker.strategies.lineage.facts import Has, Least, Most, NoneOf, Only, Test, equal, holds
 from dsmc.checker.strategies.lineage.gates import Run
 from dsmc.checker.strategies.lineage.judging import Judge

@@ -3,7 +3,7 @@
 import functools
 import re
 
-from bench.hermitage import Answers
+from bench.real_systems.hermitage import Answers
 from dsmc import load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job
@@ -54,7 +54,7 @@ class Run:
         self._aborted = set()
 
     def answer(self, steps):
-        """Return the answer to each step and the final rows, as `bench.postgres.Run` does.
+        """Return the answer to each step and the final rows, as `bench.real_systems.postgres.Run` does.
 
         A step is a session, numbered from 1, and the text of a statement.
         """

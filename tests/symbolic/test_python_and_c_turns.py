@@ -104,7 +104,7 @@ def test_python_overtakes_c_on_polyhedra(spec, monkeypatch, states, verdict):
         close(space)
 
     monkeypatch.setattr(turns.TurnSpace, "close", record)
-    text = (ROOT / "bench/wide/escrow_budget.dsm").read_text(encoding="utf-8")
+    text = (ROOT / "bench/designs/wide/escrow_budget.dsm").read_text(encoding="utf-8")
     (job,) = load(spec(text[: text.index("faults {")] + "invariant i { Site.1.spent <= LIMIT }"))
     options = QUICK | {"limits": Limits(states=states), "engine": "symbolic", "compiler": "tcc"}
     report = check(job, Options(**options))

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from bench import ROOT
 from bench.peers.spin import Promela
-from bench.peers.workloads import ROOT
 from dsmc import load
 from dsmc.checker.details.configuration import read_configuration
 
@@ -29,8 +29,8 @@ DESIGNS = Path(__file__).parent / "designs"
 #: Whole protocols with a bug each, the ladder's protocols in other styles, liveness properties,
 #: protocols that were written without regard to the reductions, and specs without roles.
 PRODUCTION = Path(__file__).parent / "production"
-_SYNOD = ROOT / "bench" / "reductions" / "synod.dsm"
-SHIPPED = Path(__file__).parents[2] / "specs"
+_SYNOD = ROOT / "bench/mechanisms/reductions/synod.dsm"
+SHIPPED = ROOT / "specs"
 #: The benchmark fails unless these protocols are decided within one budget.
 REQUIRED = ("raft", "paxos", "abd", "pbft")
 

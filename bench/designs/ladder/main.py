@@ -9,13 +9,19 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from bench.ladder import measure, tables
-from bench.ladder.cases import Case, list_spin_cases, list_throughput_cases, list_verdict_cases
-from bench.peers.asked import is_there, page_parser
-from bench.peers.dsmc_check import prepare
-from bench.peers.machine import Others, heading
-from bench.peers.page import MAIN_PAGE, locate_page, put
+from bench.designs.ladder import measure, tables
+from bench.designs.ladder.cases import (
+    Case,
+    list_spin_cases,
+    list_throughput_cases,
+    list_verdict_cases,
+)
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import MAIN_PAGE, locate_page, put
+from bench.peers.measuring import is_there
 from bench.peers.tools import Verdict
+from bench.processes import prepare
 
 
 class Ladder:
@@ -23,7 +29,7 @@ class Ladder:
 
     def __init__(self, output: Path | None, budget: float, origin: str) -> None:
         self.budget = budget
-        self._main_page, self._own_page = output or MAIN_PAGE, output or locate_page("bench.ladder")
+        self._main_page, self._own_page = output or MAIN_PAGE, output or locate_page("ladder")
         self._limits = (
             f"limits per run: {budget:.0f} s ({origin}) and {measure.MEMORY_MIB >> 10} GiB"
         )
@@ -127,7 +133,7 @@ def main() -> None:
 
 def _parse_arguments() -> argparse.Namespace:
     parser = page_parser(
-        "bench.ladder",
+        "ladder",
         "Measure role-level protocols at realistic sizes.",
         "Row names begin with protocol, design, study, larger, production, bug, style, liveness, "
         "untuned, core, spin or throughput, as in --only 'protocol (raft|paxos)'. If --only also "
@@ -143,7 +149,3 @@ def _parse_arguments() -> argparse.Namespace:
     if args.budget is not None and not 0 < args.budget < math.inf:
         parser.error("--budget must be a positive number of seconds")
     return args
-
-
-if __name__ == "__main__":
-    main()

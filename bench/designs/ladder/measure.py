@@ -10,11 +10,11 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any
 
-from bench.ladder.cases import Case
+from bench.designs.ladder.cases import Case
 from bench.peers import spin
-from bench.peers.dsmc_check import invoke, reported
 from bench.peers.tools import Measured, Verdict, built
 from bench.peers.workloads import HERE, workloads
+from bench.processes import invoke, reported
 from dsmc import Options, load
 from dsmc.checker.api import check
 from dsmc.engine.outcome import Limits, Statistics

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 
-from bench.ladder.measure import CORE_PAXOS, HAND_PICKED, Outcome, Result
-from bench.peers.page import digits, render_section, table
+from bench.designs.ladder.measure import CORE_PAXOS, HAND_PICKED, Outcome, Result
+from bench.page import digits, render_section, table
 from bench.peers.tools import Measured, Verdict
 from dsmc.engine.outcome import Statistics
 
@@ -25,7 +25,7 @@ _FURTHER_NOTES = """\
 * The method and the columns are those of the [main table](../bench/RESULTS.md#role-level-protocols).
 * The first word of a row is its group:
   * *design*, *study*: a real system's design with a known bug, and its fix. The designs are in
-    `bench/ladder/designs/`; the studies are separate specs of the same systems in `specs/`.
+    `bench/designs/ladder/designs/`; the studies are separate specs of the same systems in `specs/`.
   * *bug*: a *production* row with a mistake.
   * *style*: a *protocol* row written in another way, or with other faults.
   * *liveness*: a protocol with a liveness property.

@@ -8,10 +8,10 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.ladder.measure import read_outcome
-from bench.peers.dsmc_check import CHECK, reported
-from bench.peers.page import render_section, table
-from bench.peers.workloads import ROOT
+from bench import ROOT
+from bench.designs.ladder.measure import read_outcome
+from bench.page import render_section, table
+from bench.processes import CHECK, reported
 
 _FOLDER = Path(__file__).parent
 _COLUMNS = ("Design", "Model", "Default", "`--engine c`", "`--engine symbolic`", "Ratio", "Target")

@@ -13,10 +13,10 @@ from typing import NamedTuple
 from unittest.mock import patch
 
 import dsmc
-from bench.ladder.measure import read_outcome
-from bench.peers.dsmc_check import CHECK, reported
-from bench.peers.page import render_section, table
-from bench.wide.engines import GRACE
+from bench.designs.ladder.measure import read_outcome
+from bench.designs.wide.engines import GRACE
+from bench.page import render_section, table
+from bench.processes import CHECK, reported
 from dsmc.backends.c.headers import read_header
 from dsmc.checker import api
 from dsmc.search.handles.space import HandleSpace

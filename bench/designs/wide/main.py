@@ -1,4 +1,4 @@
-"""`python -m bench.wide`: time the models with wide ranges, and fail on a wrong verdict."""
+"""`python -m bench wide`: time the models with wide ranges, and fail on a wrong verdict."""
 
 from __future__ import annotations
 
@@ -10,14 +10,15 @@ from statistics import median
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.ladder.measure import Outcome, describe_verdicts, read_outcome
-from bench.peers.asked import page_parser
-from bench.peers.dsmc_check import CHECK, prepare, reported
-from bench.peers.machine import Others, heading
-from bench.peers.page import locate_page, put, render_section, table
-from bench.peers.workloads import ROOT
-from bench.wide import engines, handles
+from bench import ROOT
+from bench.designs.ladder.measure import Outcome, describe_verdicts, read_outcome
+from bench.designs.wide import engines, handles
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import locate_page, put, render_section, table
+from bench.processes import CHECK, prepare, reported
 
+TOY_PAGE = ROOT / "bench/designs/RESULTS.md"
 _SHIPPED = ("approval_threshold", "commit_wait_ms", "refund_rounding")
 #: The file with the models of each design.
 FILES = {path.stem: path for path in (*Path(__file__).parent.glob("*.dsm"), *handles.SERVICES)}
@@ -29,8 +30,8 @@ _NOTES = """{decided} of {count} models are decided. The median time of all is {
 A model with a violation counts as decided only if its other expectations are met too.
 
 Each row is one `dsmc check` process with default options, from text to verdict. A dash means that the
-reported search is not symbolic. The designs are in `bench/wide/`, except for three in `specs/`. They are
-simplified models of the sources that they cite, and their expected verdicts are model-labelled."""
+reported search is not symbolic. The designs are in `bench/designs/wide/`, except for three in `specs/`.
+They are simplified models of the sources that they cite, and their expected verdicts are model-labelled."""
 
 
 class Row(NamedTuple):
@@ -86,13 +87,13 @@ def render(rows: Sequence[Row], method: Sequence[str]) -> str:
 
 def main() -> None:
     """Measure the selected models and write their tables."""
-    parser = page_parser("bench.wide", "Time the models with real amounts and timestamps.")
+    parser = page_parser("wide", "Time the models with real amounts and timestamps.")
     parser.add_argument("--limit", type=float, default=60, help="time limit per model, in seconds")
     parser.set_defaults(output=None)
     args = parser.parse_args()
     # The manual quotes only the comparison with toy values, so only that table is committed.
-    toy_page = args.output or locate_page("bench.wide")
-    other_page = args.output or ROOT / "out" / "wide.md"
+    toy_page = args.output or TOY_PAGE
+    other_page = args.output or locate_page("wide")
     cases = [(design, model) for design in sorted(FILES) for model in MODELS]
     selected = [case for case in cases if args.only.search(" ".join(case))]
     raced = [case for case in engines.CASES if args.only.search(f"engines {case.name}")]
@@ -126,7 +127,3 @@ def main() -> None:
         put(other_page, handles.render_mechanisms(ablations, method))
     failed = [row for row in rows if row.outcome in (Outcome.WRONG, Outcome.FAILED)]
     sys.exit("\n".join(f"{row.design} {row.model}: {row.outcome}" for row in failed) or 0)
-
-
-if __name__ == "__main__":
-    main()

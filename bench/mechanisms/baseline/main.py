@@ -1,4 +1,4 @@
-"""`python -m bench.baseline`: fail if a model loses a verdict, or needs 1.5 times its recorded work.
+"""`python -m bench baseline`: fail if a model loses a verdict, or needs 1.5 times its recorded work.
 
 Work is counted, so the outcome does not depend on the machine or its load. It shows a change of the
 schedule or of a reduction, but not slower code. Each line also names the attempts that decided the
@@ -11,14 +11,14 @@ from __future__ import annotations
 
 import sys
 
-from bench.baseline.records import FILE, find_regression, read_records, write_records
-from bench.baseline.rows import list_rows, measure_row
-from bench.peers.asked import page_parser
+from bench.mechanisms.baseline.records import FILE, find_regression, read_records, write_records
+from bench.mechanisms.baseline.rows import list_rows, measure_row
+from bench.options import page_parser
 
 
 def main() -> None:
     """Measure the selected rows, and compare or record them."""
-    parser = page_parser("bench.baseline", "Compare the counted work with the baseline.")
+    parser = page_parser("baseline", "Compare the counted work with the baseline.")
     parser.add_argument("--record", action="store_true", help="write the rows to --output")
     parser.add_argument("--limit", type=int, default=240, help="CPU seconds per check")
     parser.set_defaults(output=FILE)
@@ -45,7 +45,3 @@ def main() -> None:
         elif not (recorded or args.record):
             failures.append(f"{case.name}: it is not recorded; run with --record")
     sys.exit("\n".join(failures) or 0)
-
-
-if __name__ == "__main__":
-    main()

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.baseline.costs import Costs, find_growth
+from bench.mechanisms.baseline.costs import Costs, find_growth
 
 #: A row fails if it needs this many times its recorded work, or one of its recorded costs.
 TOLERANCE = 1.5

@@ -11,13 +11,13 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from bench.baseline.costs import CostCounter
-from bench.baseline.records import Record
-from bench.invariants.__main__ import LARGE, SHIPPED
-from bench.ladder.cases import Case, list_verdict_cases
-from bench.peers.workloads import ROOT
-from bench.verdicts.worker import limit_cpu
-from bench.wide.__main__ import FILES, MODELS
+from bench import ROOT
+from bench.designs.invariants import LARGE, SHIPPED
+from bench.designs.ladder.cases import Case, list_verdict_cases
+from bench.designs.wide.main import FILES, MODELS
+from bench.mechanisms.baseline.costs import CostCounter
+from bench.mechanisms.baseline.records import Record
+from bench.mechanisms.verdict_worker import limit_cpu
 from dsmc import Options, Report, Result, Verdict, load
 from dsmc.analyses.prove import prove
 from dsmc.base.work import measure_work
@@ -41,7 +41,7 @@ _UNFINISHED = Measurement(Record(None, "", {}))
 
 
 def list_rows() -> Iterator[Case]:
-    """Yield the models of the ladder, of `bench.wide` and `bench.invariants`, and the first drafts."""
+    """Yield the models of the benchmarks `ladder`, `wide`, `invariants` and `field`."""
     yield from list_verdict_cases(quick=False)
     for design, path in sorted(FILES.items()):
         yield from (Case(f"wide {design} {model}", path, model) for model in MODELS)
@@ -57,7 +57,7 @@ def list_rows() -> Iterator[Case]:
             selected=" ".join(selected),
         )
     yield from PROOFS
-    for path in sorted(ROOT.glob("bench/field/*.dsm")):
+    for path in sorted(ROOT.glob("bench/designs/field/*.dsm")):
         yield Case(f"field {path.stem}", path, model="")
 
 

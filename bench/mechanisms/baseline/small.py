@@ -1,10 +1,11 @@
-"""`python -m bench.baseline.small`: record what `dsmc check` imports and translates for three small specs.
+"""`python -m bench small_baseline`: record what `dsmc check` imports and translates for three small specs.
 
 A test compares each commit with the record, so that these costs cannot grow unnoticed.
 """
 
 from __future__ import annotations
 
+import argparse
 import json
 import multiprocessing
 import os
@@ -13,12 +14,13 @@ from contextlib import redirect_stdout, suppress
 from io import StringIO
 from pathlib import Path
 
-from bench.baseline.costs import CostCounter, Costs
+from bench import ROOT
+from bench.mechanisms.baseline.costs import CostCounter, Costs
 
 #: A check fails the test if one of its counts grows by this factor.
 TOLERANCE = 1.1
 FILE = Path(__file__).with_name("small.json")
-_SPECS = Path(__file__).parents[2] / "specs"
+_SPECS = ROOT / "specs"
 #: The arguments of each check: one with a counterexample, one with the library, and one with a guarantee.
 CHECKS = {
     "forgetful_voter": ("forgetful_voter.dsm", "--faults", "restart Voter at most 1"),
@@ -55,9 +57,6 @@ def read_costs() -> dict[str, Costs]:
 
 def main() -> None:
     """Measure each check, and write the record."""
+    argparse.ArgumentParser(description="Record the costs of three small checks.").parse_args()
     counts = {name: measure_check(name)._asdict() for name in CHECKS}
     FILE.write_text(json.dumps(counts, indent=2) + "\n", "utf-8")
-
-
-if __name__ == "__main__":
-    main()

@@ -1,1 +1,1 @@
-"""Benchmarks of checking recorded histories: `python -m bench.histories`."""
+"""Benchmarks of checking recorded histories: `python -m bench histories`."""

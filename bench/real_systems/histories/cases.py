@@ -7,9 +7,9 @@ import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
-from bench.histories.clients import Clients, registers, swaps, telling, texts
-from bench.histories.stores import by_session, history
-from bench.histories.table import Row
+from bench.real_systems.histories.clients import Clients, registers, swaps, telling, texts
+from bench.real_systems.histories.stores import by_session, history
+from bench.real_systems.histories.table import Row
 from dsmc.base.frozen import Frozen, replace
 from dsmc.histories.budget import Budget
 from dsmc.histories.check import check

@@ -10,8 +10,8 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.histories.scaling import Growth, format_growth, run_command
-from bench.peers.page import table
+from bench.page import table
+from bench.real_systems.histories.scaling import Growth, format_growth, run_command
 
 SIZES = 100_000, 1_000_000
 _STEPS = ("reserve", "charge", "ship")
@@ -107,7 +107,7 @@ def render_growth(heading: Sequence[str], rows: Sequence[Growth]) -> str:
     cells = [[row.name.removeprefix("events: "), *format_growth(row)] for row in rows]
     columns = ["recording", "CPU seconds", "ratio", "peak MiB", "ratio"]
     note = (
-        f"`python -m bench.histories --only events` checks all guarantees on {SIZES[0]:,} and"
+        f"`python -m bench histories --only events` checks all guarantees on {SIZES[0]:,} and"
         f" {SIZES[1]:,} events,\nincluding start-up and reading the file. One saga, transaction or"
         f" message in {1 / _FAULT_RATE:,.0f} is faulty.\nThe skew is 100 ms, which makes neighbouring"
         " events concurrent. The broadcast has one group of five nodes."

@@ -1,21 +1,21 @@
-"""`python -m bench.histories`: measure, write the table, and fail if something took too long."""
+"""`python -m bench histories`: measure, write the table, and fail if something took too long."""
 
 from __future__ import annotations
 
 import sys
 
-from bench.histories import events, violations
-from bench.histories.cases import CASES
-from bench.histories.scaling import SCALING, measure, render_growth
-from bench.histories.table import Row, render
-from bench.peers.asked import page_parser
-from bench.peers.machine import Others, heading
-from bench.peers.page import put
+from bench.machine import Others, heading
+from bench.options import page_parser
+from bench.page import put
+from bench.real_systems.histories import events, violations
+from bench.real_systems.histories.cases import CASES
+from bench.real_systems.histories.scaling import SCALING, measure, render_growth
+from bench.real_systems.histories.table import Row, render
 
 
 def main() -> None:
     """Measure what was asked for; the table is there from the first row on."""
-    wanted = page_parser("bench.histories", "Measure how long histories take.").parse_args()
+    wanted = page_parser("histories", "Measure how long histories take.").parse_args()
     others, rows = Others(), list[Row]()
     # First, while this process is small: a child's peak memory starts at its parent's.
     growth = [measure(name) for name in filter(wanted.only.search, SCALING)]
@@ -40,7 +40,3 @@ def main() -> None:
         sys.exit("there is no such history")
     print(f"written: {wanted.output}")
     sys.exit(any(row.is_late for row in rows) or any(row.is_excessive for row in growth))
-
-
-if __name__ == "__main__":
-    main()

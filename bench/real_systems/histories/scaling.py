@@ -12,7 +12,7 @@ from itertools import count
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.peers.page import digits, table
+from bench.page import digits, table
 
 SIZES = 10_000, 100_000
 MAX_RATIO = 15
@@ -162,7 +162,7 @@ def render_growth(heading: Sequence[str], rows: Sequence[Growth]) -> str:
     cells = [[*SCALING[row.name], *format_growth(row)] for row in rows]
     columns = ["workload", "guarantee", "CPU seconds", "ratio", "peak MiB", "ratio"]
     note = (
-        f"`python -m bench.histories --only scaling` checks {SIZES[0]:,} and {SIZES[1]:,} operations"
+        f"`python -m bench histories --only scaling` checks {SIZES[0]:,} and {SIZES[1]:,} operations"
         f" by {_CLIENTS} overlapping clients,\nincluding start-up and reading the EDN file."
         "\nIn the last three rows,"
         f" {_TIMEOUT_RATE:.0%} of the operations time out."

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 
-from bench.peers.page import digits, table
+from bench.page import digits, table
 from dsmc.base.frozen import Frozen
 from dsmc.histories.verdict import Undecided, Verdict
 from dsmc.traces.render.history_text import word

@@ -9,8 +9,8 @@ from itertools import product
 from pathlib import Path
 from typing import NamedTuple
 
-from bench.histories.scaling import Cost, run_command
-from bench.peers.page import digits, table
+from bench.page import digits, table
+from bench.real_systems.histories.scaling import Cost, run_command
 
 SIZES = 1_000, 10_000, 100_000
 _FEW_SESSIONS = 5
@@ -184,7 +184,7 @@ def render(heading: Sequence[str], rows: Sequence[Row]) -> str:
         memory = digits(max(cost.memory for cost in costs))
         cells.append([*row.workload.describe(), f"{row.size:,}", *seconds, f"{ratio:.1f}", memory])
     note = (
-        "`python -m bench.histories --only violation` gives the CPU seconds of the default command on a"
+        "`python -m bench histories --only violation` gives the CPU seconds of the default command on a"
         " clean history, and with one wrong\nresult at its start, in its middle or at its end. The ratio is"
         " that of the slowest to the clean one."
     )

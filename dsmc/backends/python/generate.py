@@ -66,5 +66,5 @@ def generate_facts(system: System, layout: Layout, pool: Pool, conditions: Seque
 def _module(steps: Steps, *parts: list[str]) -> str:
     every = (steps.functions(), steps.shared(), *parts)
     source = "\n".join(line for part in every for line in part) + "\n"
-    sys.audit("dsmc.generated", source)  # for the counts of `bench.baseline`
+    sys.audit("dsmc.generated", source)  # for the counts of `bench.mechanisms.baseline`
     return source

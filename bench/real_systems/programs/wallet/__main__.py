@@ -22,7 +22,7 @@ def load_service(bug: str) -> SimpleNamespace:
     return SimpleNamespace(**names)
 
 
-protocol = runpy.run_path(str(FOLDER.parents[2] / "specs/drivers/order_service/protocol.py"))
+protocol = runpy.run_path(str(FOLDER.parents[3] / "specs/drivers/order_service/protocol.py"))
 operate, service = protocol["operate"], load_service(os.environ.get("BUG", ""))
 broker = SimpleNamespace(publish=lambda item: operate("feed.publish", item=item))
 nodes: dict[str, Any] = {}

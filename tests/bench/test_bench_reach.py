@@ -2,13 +2,20 @@
 
 import pytest
 
-from bench.growth.reach import DIMENSIONS, Dimension, climb, render_reach
-from bench.growth.timing import Ending, Timing, time_check
+from bench.designs.reach import (
+    DIMENSIONS,
+    FOLDER,
+    Dimension,
+    Ending,
+    Timing,
+    climb,
+    render_reach,
+    time_check,
+)
 from dsmc import load
 from dsmc.frontend.compile import program_of
-from tests.support.common import ROOT
 
-DESIGNS = sorted(ROOT.glob("bench/growth/*.dsm"))
+DESIGNS = sorted(FOLDER.glob("*.dsm"))
 
 
 def invent_timing(seconds, limit):

@@ -1,1 +1,0 @@
-"""What each reduction gains: `bench.reductions.ablation` and `bench.reductions.retries`."""

@@ -1,1 +1,0 @@
-"""Programs with planted bugs, and the benchmark of how many `dsmc drive` finds."""
