@@ -20,13 +20,16 @@ import dsmc
 
 
 def heading(jar: Path | None) -> Iterator[str]:
-    """Yield the command, the date, the hardware and the tool versions."""
+    """Yield the command, and then the setup: the date, the hardware and the tool versions."""
     yield f"`python {shlex.join(sys.orig_argv[1:])}`"
-    yield f"{datetime.now(UTC):%Y-%m-%d}"
-    yield f"{_processor()}, {os.cpu_count()} cores, {_memory():.0f} GiB of memory"
-    yield _describe_source()
-    yield f"Python {platform.python_version()}"
-    yield from filter(None, map(_version, ("gcc --version", "spin -V", "rumur --version")))
+    setup = [
+        f"{datetime.now(UTC):%Y-%m-%d}",
+        f"{_processor()}, {os.cpu_count()} cores, {_memory():.0f} GiB of memory",
+        _describe_source(),
+        f"Python {platform.python_version()}",
+        *filter(None, map(_version, ("gcc --version", "spin -V", "rumur --version"))),
+    ]
+    yield f"Setup: {'; '.join(setup)}"
     if jar and shutil.which("java"):
         yield _tlc(jar)
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
 from bench import ROOT
 
 #: The figures that users compare.
 MAIN_PAGE = ROOT / "bench/RESULTS.md"
+#: The first two lines of `machine.heading`, as a section shows them.
+_COMMAND_LINE = re.compile(r"(?m)^\* `python .*\n")
+_SETUP_LINE = re.compile(r"(?m)^\* Setup: .*\n")
 
 
 def locate_page(name: str) -> Path:
@@ -21,8 +24,36 @@ def put(path: Path, part: str) -> None:
     """Write a part of the page in the place of the one with the same heading, or after all others."""
     path.parent.mkdir(parents=True, exist_ok=True)
     parts = _parts(path.read_text(encoding="utf-8")) if path.exists() else {}
+    parts = dict(zip(parts, _restore_setups(parts.values()), strict=True))
     parts[_heading(part)] = part
-    path.write_text("\n".join(each.strip("\n") + "\n" for each in parts.values()), encoding="utf-8")
+    written = _omit_repeated_setups(parts.values())
+    path.write_text("\n".join(each.strip("\n") + "\n" for each in written), encoding="utf-8")
+
+
+def _omit_repeated_setups(sections: Iterable[str]) -> Iterator[str]:
+    """Leave out a section's machine and versions where they are those of the section before it."""
+    previous = ""
+    for section in sections:
+        setup = _SETUP_LINE.search(section)
+        if setup and setup[0] == previous:
+            yield section.replace(previous, "")
+        else:
+            yield section
+        if setup:
+            previous = setup[0]
+
+
+def _restore_setups(sections: Iterable[str]) -> Iterator[str]:
+    """Undo `_omit_repeated_setups`, so that a section keeps its setup when the one before it is replaced."""
+    previous = ""
+    for section in sections:
+        if setup := _SETUP_LINE.search(section):
+            previous = setup[0]
+            yield section
+        elif command := _COMMAND_LINE.search(section):
+            yield section[: command.end()] + previous + section[command.end() :]
+        else:
+            yield section
 
 
 def _parts(page: str) -> dict[str, str]:

@@ -14,7 +14,7 @@ from typing import NamedTuple
 from bench.designs.ladder.measure import MEMORY_MIB
 from bench.machine import Others, heading
 from bench.options import page_parser
-from bench.page import MAIN_PAGE, digits, put, render_section, table
+from bench.page import MAIN_PAGE, digits, locate_page, put, render_section, table
 from bench.processes import CHECK, prepare, reported
 
 DRAFTS = sorted(Path(__file__).parent.glob("field/*.dsm"))
@@ -22,13 +22,10 @@ DRAFTS = sorted(Path(__file__).parent.glob("field/*.dsm"))
 _LIMIT = 60
 _GRACE = 30
 _NOTES = """\
-* The [drafts](field/README.md) model publicly reported bugs and their fixes. A language model wrote them from
-  the manual alone, and they have not been tuned. dsmc itself has been improved with them in view, so a
-  new draft may take longer.
-* Each row is one `dsmc check` with default options, apart from the limits. Only the compiled runtime is
-  cached. Time is wall time from text to verdict, and includes shortening and explaining a counterexample.
-* A draft is *decided* if none of its properties is unknown. The median covers all drafts, and counts an
-  undecided one as slower than any other."""
+* The drafts in `bench/designs/field/` model publicly reported bugs and their fixes. A language model wrote
+  them from the manual alone. dsmc was improved with them in view, so a new draft may take longer.
+* A draft is *decided* if none of its properties is unknown. The median counts an undecided draft as slower
+  than any other."""
 
 
 class Result(NamedTuple):
@@ -76,6 +73,11 @@ def summarise(results: Sequence[Result]) -> str:
     decided = [result for result in results if not result.unknown]
     sentences = [f"dsmc decides {len(decided)} of {len(results)} drafts."]
 
+    undecided = [result for result in results if result.unknown]
+    if undecided:
+        with_bug = [result for result in undecided if result.violated]
+        sentences.append(f"It finds a violation in {len(with_bug)} of the other {len(undecided)}.")
+
     times = [math.inf if result.unknown else result.seconds for result in results]
     median = statistics.median(times)
     if math.isfinite(median):
@@ -86,18 +88,22 @@ def summarise(results: Sequence[Result]) -> str:
     return " ".join(sentences)
 
 
+def render_summary(results: Sequence[Result], method: Sequence[str]) -> str:
+    """Render the section of the main page. `method` lists the command, the machine and the limits."""
+    return render_section("First drafts", method, [summarise(results)], _NOTES)
+
+
 def render_results(results: Sequence[Result], method: Sequence[str]) -> str:
-    """Render the section of the page. `method` lists the command, the machine and the limits."""
+    """Render a row for each draft."""
     rows = [[result.draft, result.describe_verdict(), digits(result.seconds)] for result in results]
-    columns = ["draft", "verdict", "seconds"]
-    body = [summarise(results), "", *table(columns, rows, texts=2)]
-    return render_section("First drafts", method, body, _NOTES)
+    body = table(["draft", "verdict", "seconds"], rows, texts=2)
+    return render_section("Each first draft", method, body, _NOTES)
 
 
 def main() -> None:
-    """Measure the selected drafts, update the results page, and fail on a wrong verdict."""
+    """Measure the selected drafts, update the results pages, and fail on a wrong verdict."""
     parser = page_parser("field", "Measure default checks of untuned first drafts.")
-    parser.set_defaults(output=MAIN_PAGE)
+    parser.set_defaults(output=None)
     args = parser.parse_args()
     drafts = [path for path in DRAFTS if args.only.search(path.stem)]
     if not drafts:
@@ -114,7 +120,8 @@ def main() -> None:
 
     limits = f"limits per run: {_LIMIT} s and {MEMORY_MIB >> 10} GiB"
     method = [*heading(None), limits, f"one run of each; {background_load}"]
-    put(args.output, render_results(results, method))
+    put(args.output or MAIN_PAGE, render_summary(results, method))
+    put(args.output or locate_page("field"), render_results(results, method))
 
     wrong = [result.draft for result in results if result.is_wrong]
     if wrong:

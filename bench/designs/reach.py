@@ -82,10 +82,9 @@ def time_check(design: Path, arguments: Sequence[str], limit: float) -> Timing:
 FOLDER = Path(__file__).with_name("reach")
 _COLUMNS = ("design", "what grows", "largest size", "CPU seconds", "next size")
 _NOTES = """\
-* One constant of the model `base` in `bench/designs/reach` is raised by one at a time.
-* The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives.
-* A size counts if a default check on one thread verifies every property within {limit} CPU seconds.
-* At most {sizes} sizes are tried for each row. Where the next size is *not tried*, dsmc may reach further."""
+* Each row raises one constant of the model `base` in `bench/designs/reach/`, for at most {sizes} sizes.
+  A size counts if a check on one thread verifies every property within {limit} CPU seconds.
+* The saga's orders share only their fault budgets, so dsmc checks them one at a time. They grow in fives."""
 
 
 class Dimension(NamedTuple):

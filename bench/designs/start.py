@@ -18,9 +18,7 @@ DESIGNS = ("causal_chat", "atomic_commit", "trip_saga", "quorum_reads", "write_s
 _ROUNDS = 3
 _LIMIT_SECONDS = 60
 _NOTES = """\
-* The first two rows are baselines: the start of Python, and that of dsmc with its search for C compilers.
-  Each other row is a `dsmc check` of a model in `models/guide/`, with default options.
-* Time is wall time from text to verdict, and includes shortening and explaining a counterexample.
+* The first two rows are the start of Python and of dsmc. The others check a model in `models/guide/`.
 * The *first run* starts with an empty cache. The *second run* finds the verdicts of the first there."""
 
 

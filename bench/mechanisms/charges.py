@@ -25,6 +25,7 @@ from dsmc import Options
 from dsmc.checker.api import check
 from dsmc.checker.results import LogEntry
 
+PAGE = Path(__file__).with_name("RESULTS.md")
 #: A phase is mispriced if it takes over this many seconds or units, and the two differ by over this factor.
 LEAST_COST = 2.0
 MOST_FACTOR = 4.0
@@ -112,7 +113,7 @@ def main() -> None:
     """Measure the selected checks of the baseline, and write the table."""
     parser = page_parser("charges", "Compare counted work with CPU time.")
     parser.add_argument("--limit", type=int, default=120, help="CPU seconds per check")
-    parser.set_defaults(output=Path(__file__).with_name("RESULTS.md"))
+    parser.set_defaults(output=PAGE)
     args = parser.parse_args()
     cases = [case for case in list_rows() if case not in PROOFS and args.only.search(case.name)]
     if not cases or args.limit < 1:

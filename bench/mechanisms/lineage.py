@@ -41,8 +41,8 @@ COLUMNS = (
 NOTES = f"""\
 * *Molly* and *random, published* are from figures 12 and 13 of Alvaro, Rosen and Hellerstein,
   *Lineage-driven Fault Injection* (SIGMOD 2015). The programs in `bench/mechanisms/lineage/` are named
-  after the paper's, but are written independently, with their own rounds and faults. Compare orders of magnitude
-  only.
+  after the paper's, but are written independently, with their own rounds and faults. Compare orders
+  of magnitude only.
 * *random* is the mean number of runs over {SEEDS} seeds, with a fault probability drawn for each run. A
   seed gives up after {MOST} runs. *sets* counts all possible fault sets.
 * The solver chooses arbitrarily among fault sets of equal size, so small differences are chance.

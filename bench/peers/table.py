@@ -17,19 +17,14 @@ RIVALS = ("SPIN", "TLC", "custom C")
 _SHORT, _FEW = 0.01, 100_000
 
 NOTES = """\
-* Each cell gives the search rate in millions of transitions per second, the peak memory per state (from
-  100,000 states), and the time from text to verdict. All rates use the same transition count.
-* Every tool searches the full state space, on one thread unless stated. The exception is *defaults*, a
-  plain `dsmc check`, which shows its state count if reductions lowered it.
-* dsmc's total time is from a first run with only the runtime cached (`dsmc cache --prepare`). Its rate
-  and memory are from a second run, with the model already compiled.
-* SPIN searches depth-first (`spin -a`, `gcc -O2 -DSAFETY -DNOREDUCE`). Rumur runs without symmetry
-  reduction. TLC stores fingerprints, and its rate excludes JVM start-up. *custom C* is
-  `bench/peers/limit.c`, a precompiled search written for two-phase commit only.
+* A cell gives the search rate in millions of transitions per second, the peak memory per state, and the
+  time. dsmc's rate and memory are from a second run, with the model already compiled.
+* Every tool searches the full state space, on one thread unless stated. Only *defaults* uses reductions.
+* SPIN is compiled with `gcc -O2 -DSAFETY -DNOREDUCE`. TLC's rate excludes JVM start-up. *custom C* is
+  `bench/peers/limit.c`, a precompiled search for two-phase commit only.
 * Ratios give dsmc's single-threaded speed-up, first for the search and then from text to verdict. `>`
   means that the other tool timed out. `—` means not measured, or too short to measure.
-* Bold marks a wrong verdict or state count. `phils_deadlock` stops at the first deadlock, so its state
-  count depends on the search order."""
+* Bold marks a wrong verdict or state count. `phils_deadlock` stops at the first deadlock."""
 
 
 @dataclass(frozen=True)

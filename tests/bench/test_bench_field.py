@@ -15,12 +15,15 @@ def test_each_draft_is_a_bug_or_a_fix():
 
 def test_a_draft_that_gives_up_early_does_not_lower_the_median():
     assert summarise([QUICK, UNDECIDED, SLOW]) == (
-        "dsmc decides 2 of 3 drafts. The median time is 9 s. The slowest decided draft takes 9 s."
+        "dsmc decides 2 of 3 drafts. It finds a violation in 1 of the other 1. "
+        "The median time is 9 s. The slowest decided draft takes 9 s."
     )
 
 
 def test_undecided_drafts_have_no_times():
-    assert summarise([UNDECIDED]) == "dsmc decides 0 of 1 drafts."
+    assert summarise([UNDECIDED, UNDECIDED._replace(violated=[])]) == (
+        "dsmc decides 0 of 2 drafts. It finds a violation in 1 of the other 2."
+    )
 
 
 def test_a_violation_does_not_hide_an_unknown_property():

@@ -11,15 +11,18 @@ from pathlib import Path
 import pytest
 
 import dsmc
+from bench.designs.wide import main as wide
 from bench.machine import heading
-from bench.page import MAIN_PAGE, digits, put, table
+from bench.mechanisms import charges
+from bench.page import MAIN_PAGE, digits, put, render_section, table
 from bench.peers.measuring import filled, is_wanted, parser
 from bench.peers.tools import Measured, Verdict
 from bench.peers.workloads import Tier
 
 pytestmark = pytest.mark.quick
 
-PAGES = sorted(MAIN_PAGE.parent.glob("*/RESULTS.md"))
+#: The other committed pages, by the benchmark that writes each.
+PAGES = {"wide": wide.TOY_PAGE, "charges": charges.PAGE}
 
 
 def test_each_table_has_its_place(tmp_path: Path) -> None:
@@ -36,23 +39,46 @@ def test_a_page_that_is_not_new_stays_as_it_is(tmp_path: Path) -> None:
     assert page.read_text() == "# One\n\nmeasured\n"
 
 
+def render_measured(title: str, machine: str) -> str:
+    return render_section(title, [f"`python -m bench {title}`", f"Setup: {machine}"], [], "")
+
+
+def test_a_setup_is_stated_only_where_it_changes(tmp_path: Path) -> None:
+    page = tmp_path / "page.md"
+
+    def list_setups() -> list[str]:
+        return re.findall(r"bench (\w+)`\n\* Setup: (\w+)", page.read_text())
+
+    for title in ("one", "two", "three"):
+        put(page, render_measured(title, "old"))
+    assert list_setups() == [("one", "old")]
+    put(page, render_measured("one", "new"))
+    assert list_setups() == [("one", "new"), ("two", "old")]
+    put(page, render_measured("two", "new"))
+    assert list_setups() == [("one", "new"), ("three", "old")]
+
+
 def test_the_index_lists_every_page() -> None:
     links = re.findall(r"\]\((\w+/RESULTS.md)\)", MAIN_PAGE.read_text(encoding="utf-8"))
-    assert sorted(MAIN_PAGE.parent / link for link in links) == PAGES
+    assert sorted(MAIN_PAGE.parent / link for link in links) == sorted(PAGES.values())
 
 
 def test_the_main_page_measures_the_version_that_the_readme_names() -> None:
     text = MAIN_PAGE.read_text(encoding="utf-8")
-    (version,) = set(re.findall(r"(?m)^\* (dsmc [^,\n]+)", text))
+    (version,) = set(re.findall(r"(?m)^\* Setup: .*?; (dsmc [^,;]+)", text))
     assert f"one run of {version} " in (MAIN_PAGE.parents[1] / "README.md").read_text("utf-8")
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda page: page.parent.name)
-def test_each_section_is_beside_its_benchmark_and_says_how_it_was_measured(page: Path) -> None:
-    text = page.read_text(encoding="utf-8")
-    method = r"\* `python -m ([\w.]+).*\n\* [\d-]+\n\* .* of memory\n\* dsmc \d+\.\d+"
-    outputs = [parser(module, "").get_default("output") for module in re.findall(method, text)]
-    assert outputs == [page] * len(re.findall(r"(?m)^# ", text))
+@pytest.mark.parametrize("name", PAGES)
+def test_each_section_is_beside_its_benchmark_and_says_how_it_was_measured(name: str) -> None:
+    text = PAGES[name].read_text(encoding="utf-8")
+    method = r"\* `python -m bench (\w+).*\n\* Setup: [\d-]+; .* of memory; dsmc \d+\.\d+"
+    assert re.findall(method, text) == [name] * len(re.findall(r"(?m)^# ", text))
+
+
+def list_setup() -> list[str]:
+    _command, setup = heading(None)
+    return setup.split("; ")
 
 
 @pytest.mark.skipif(not shutil.which("git"), reason="git is not installed")
@@ -60,21 +86,22 @@ def test_a_section_names_the_commit_that_it_measured(tmp_path: Path, monkeypatch
     source = tmp_path / "__init__.py"
     source.write_text("")
     monkeypatch.setattr(dsmc, "__file__", str(source))
-    assert f"dsmc {dsmc.__version__}" in heading(None)
+    assert f"dsmc {dsmc.__version__}" in list_setup()
     git = ["git", "-C", str(tmp_path), "-c", "user.name=A", "-c", "user.email=a@example.org"]
     for command in ("init", "add .", "commit --no-gpg-sign -m first", "rev-parse HEAD"):
         printed = subprocess.check_output([*git, *command.split()], text=True)
-    assert f"dsmc {dsmc.__version__}, at commit {printed[:8]}" in heading(None)
+    assert f"dsmc {dsmc.__version__}, at commit {printed[:8]}" in list_setup()
     source.write_text("edited = True\n")
-    assert f"dsmc {dsmc.__version__}, at commit {printed[:8]}, with uncommitted changes" in heading(
-        None
+    assert (
+        f"dsmc {dsmc.__version__}, at commit {printed[:8]}, with uncommitted changes"
+        in list_setup()
     )
 
 
 def test_a_section_says_if_the_version_has_unreleased_changes(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(dsmc, "__file__", str(tmp_path / "dsmc/__init__.py"))
     (tmp_path / "CHANGELOG.md").write_text("# Changelog\n\n## Unreleased\n")
-    assert f"dsmc {dsmc.__version__} with later changes" in heading(None)
+    assert f"dsmc {dsmc.__version__} with later changes" in list_setup()
 
 
 def test_table() -> None:

@@ -10,16 +10,10 @@ from bench.peers.tools import Measured, Verdict
 from dsmc.engine.outcome import Statistics
 
 _VERDICT_NOTES = """\
-* Each row is one `dsmc check` of a spec, with default options.
-  Only the compiled runtime is cached. Time is wall time from text to verdict; *states* counts the
-  largest search, other than the unreduced first attempt that every large check abandons.
-* *size* gives the model's numeric constants and its faults.
-* *searching* is the share of the time spent in searches. The rest is start-up, analyses and traces.
-* Bold marks a verdict that contradicts the model's `expect` lines.
-* The first word of a row is its group:
-  * *protocol*, *larger*: the core of a well-known protocol. In *figure 8*, a Raft leader also commits
-    entries of earlier terms by counting replicas.
-  * *production*: a whole protocol, with its recovery."""
+* A *protocol* or *larger* row is the core of a protocol, and a *production* row includes its recovery.
+  In *figure 8*, a Raft leader also commits entries of earlier terms by counting replicas.
+* *states* counts the largest search after the unreduced first attempt, and *searching* is the share of the
+  time spent in searches. Bold marks a wrong verdict."""
 
 _FURTHER_NOTES = """\
 * The method and the columns are those of the [main table](../bench/RESULTS.md#role-level-protocols).
@@ -33,15 +27,12 @@ _FURTHER_NOTES = """\
   * *core*: no roles; messages are kept in plain variables, as is usual in TLA+."""
 
 _SPIN_NOTES = """\
-* Times are from text to verdict, without faults. dsmc uses its default options, including all cores. SPIN
-  uses one core, partial-order reduction and `gcc -O2 -DSAFETY`. Bold marks the largest size that SPIN
-  finished within the time limit.
-* At these sizes dsmc's time is almost all fixed cost: imports, the unreduced first
-  attempt and the solver analysis.
-* The models are `bench/peers/promela/*_channels.pml`: one process per node, one atomic step per handler,
-  and sorted channels as unordered networks. For ABD, SPIN checks an assertion on tags that implies
-  linearizability.
-* The Raft and Paxos models have the state spaces of the unreduced dsmc specs. The ABD model has its own."""
+* **The bold rows are the largest sizes that SPIN finished** within the limit, of those that were tried.
+  Smaller sizes give a much smaller speed-up, because dsmc's time here is almost all fixed cost.
+* There are no faults. dsmc uses all cores. SPIN uses one, with partial-order reduction and
+  `gcc -O2 -DSAFETY`.
+* The models are `bench/peers/promela/*_channels.pml`. Raft and Paxos have the state spaces of the unreduced
+  dsmc specs. ABD has its own, and asserts a condition on tags that implies linearizability."""
 
 _FLAG_NOTES = """\
 * The rows are the protocols and designs that take over five seconds with default options.
