@@ -27,7 +27,7 @@ _FURTHER_NOTES = """\
   * *core*: no roles; messages are kept in plain variables, as is usual in TLA+."""
 
 _SPIN_NOTES = """\
-* **The bold rows are the largest sizes that SPIN finished** within the limit, of those that were tried.
+* The bold rows are the largest sizes that SPIN finished within the limit, of those that were tried.
   Smaller sizes give a much smaller speed-up, because dsmc's time here is almost all fixed cost.
 * There are no faults. dsmc uses all cores. SPIN uses one, with partial-order reduction and
   `gcc -O2 -DSAFETY`.
