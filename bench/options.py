@@ -11,9 +11,7 @@ from bench.page import locate_page
 
 def page_parser(prog: str, description: str, epilog: str = "") -> argparse.ArgumentParser:
     """The options of every part of the page."""
-    made = argparse.ArgumentParser(
-        prog=f"python -m bench {prog}", description=description, epilog=epilog
-    )
+    made = argparse.ArgumentParser(description=description, epilog=epilog)
     add = made.add_argument
     add("--output", type=Path, default=locate_page(prog), help="the file to update")
     add("--only", type=_pattern, default="", help="select rows by a regular expression")
