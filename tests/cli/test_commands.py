@@ -705,7 +705,7 @@ def test_mutate(counter: Path) -> None:
 
 
 def test_history() -> None:
-    """The rest is in test_histories_check.py."""
+    """The rest is in tests/histories/test_command.py."""
     result = run(
         "history", "check", ROOT / "tests/data/histories/register.edn", "-g", "linearizable"
     )
@@ -750,14 +750,16 @@ def test_selfcheck(counter: Path) -> None:
 
 
 def test_drive(counter: Path) -> None:
-    """The rest is in tests/analyses/drive."""
+    """The rest is in tests/drive."""
     missing = run("drive", counter, "--", counter.parent / "no_such_program")
     assert missing.exit_code == 2
     assert "no_such_program" in missing.output
 
 
 def test_every_command_is_tested() -> None:
-    text = "".join(path.read_text(encoding="utf-8") for path in Path(__file__).parent.glob("*.py"))
+    folders = ("cli", "analyses", "histories", "log", "integration/editor", "results/pages")
+    paths = [path for folder in folders for path in (ROOT / "tests" / folder).glob("*.py")]
+    text = "".join(path.read_text(encoding="utf-8") for path in paths)
     assert [
         name for name in main.commands if not re.search(rf'([(\[]|run_dsmc, )"{name}"', text)
     ] == []

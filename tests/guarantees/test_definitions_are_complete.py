@@ -11,29 +11,32 @@ from tests.support.specs import AVAILABILITY_FORMS
 
 #: These have a test of their own, and no table.
 SINGLE = {
-    (Subject.SAGA, "all_or_compensated"): ("frontend/test_promises.py", "test_saga"),
+    (Subject.SAGA, "all_or_compensated"): (
+        "guarantees/test_broadcast_commit_saga_and_isolation.py",
+        "test_saga",
+    ),
     (Subject.SAGA, "exactly_once"): (
-        "histories/test_saga_repeats.py",
+        "guarantees/sagas/test_saga_repeats.py",
         "test_the_observer_follows_the_definition",
     ),
     (Subject.REPLICAS, "available"): (
-        "frontend/test_availability.py",
+        "guarantees/availability/test_availability.py",
         "test_replicas_agree_with_the_definition",
     ),
     (Subject.BROADCAST, "available"): (
-        "frontend/test_availability.py",
+        "guarantees/availability/test_availability.py",
         "test_a_sender_delivers_its_own_messages",
     ),
     (Subject.TRANSACTIONS, "no_uncommitted_read"): (
-        "histories/test_uncommitted_reads.py",
+        "guarantees/transactions/test_uncommitted_reads.py",
         "test_the_observer_agrees_with_the_definition",
     ),
     (Subject.TRANSACTIONS, "serializable_effects"): (
-        "histories/test_definitions_of_outcomes.py",
+        "guarantees/transactions/test_definitions_of_outcomes.py",
         "test_serializable_effects_follows_its_definition",
     ),
     (Subject.TRANSACTIONS, "no_lost_effect"): (
-        "histories/test_definitions_of_outcomes.py",
+        "guarantees/transactions/test_definitions_of_outcomes.py",
         "test_no_lost_effect_follows_its_definition",
     ),
     (Subject.OPERATIONS, "convergent"): (

@@ -1,6 +1,6 @@
 """The observers and monitors of compiled specs against brute-force definitions, on random histories.
 
-Sagas are enumerated in `tests/frontend/test_sagas.py`.
+Sagas are enumerated in `tests/guarantees/sagas/test_sagas.py`.
 """
 
 import random

@@ -4,8 +4,8 @@ from random import Random
 
 import pytest
 
-from bench.planted.edits import Edit
-from bench.planted.planting import plant
+from tests.planted.edits import Edit
+from tests.planted.planting import plant
 from tests.support.generator.shapes.amounts import write_spec
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS

@@ -2,8 +2,8 @@
 
 import pytest
 
-from bench.planted.edits import Edit
-from bench.planted.planting import plant
+from tests.planted.edits import Edit
+from tests.planted.planting import plant
 from tests.support.laws.subject import Spec
 from tests.support.laws.table import LAWS
 from tests.support.laws.tally import Tally

@@ -2,9 +2,9 @@
 
 import pytest
 
-from bench.planted.corrected import CORRECTED
-from bench.planted.edits import Edit
-from bench.planted.planting import plant
+from tests.planted.corrected import CORRECTED
+from tests.planted.edits import Edit
+from tests.planted.planting import plant
 from tests.support.common import ROOT
 from tests.support.fuzz.compare import Comparison, Way
 from tests.support.fuzz.results import Disagreement

@@ -2,8 +2,8 @@
 
 from random import Random
 
-from bench.planted.edits import Edit
-from bench.planted.planting import plant
+from tests.planted.edits import Edit
+from tests.planted.planting import plant
 from tests.support.common import is_many_profile
 from tests.support.generator.shapes.amounts import AMOUNT, write_spec
 from tests.support.laws.subject import Spec

@@ -659,7 +659,7 @@ def test_verdicts_through_a_queue_agree_with_the_whole_system(tmp_path):
     assert counts["conforms", "conforms"] > 0
 
 
-GROUPS = (Path(__file__).parents[2] / "data/logs/raft_groups.dsm").read_text()
+GROUPS = (Path(__file__).parents[1] / "data/logs/raft_groups.dsm").read_text()
 RESTART = "on restart { emit up }"
 LOOP = "on restart { for g in Group { emit restarted(g, term[g]) } }"
 LOADS = """volatile loaded: set<Group>

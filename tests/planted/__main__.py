@@ -1,20 +1,22 @@
-"""`python -m bench.planted`: count the planted faults that generated specs and the audit catch."""
+"""`python -m tests.planted`: count the planted faults that generated specs and the audit catch."""
 
+# ruff: noqa: T201
 from __future__ import annotations
 
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import NamedTuple
 
 from bench.machine import heading
 from bench.options import page_parser
 from bench.page import put, render_section, table
-from bench.planted.edits import Edit, Skip
-from bench.planted.faults import SAMPLE
-from bench.planted.planting import plant
+from tests.planted.edits import Edit, Skip
+from tests.planted.faults import SAMPLE
+from tests.planted.planting import plant
 from tests.support.fuzz.trial import Failure, find_failure, prepare_process, run_trial
 
-_NOTES = """The faults are in `bench/planted/faults.py`: those that earlier releases had, and side
+_NOTES = """The faults are in `tests/planted/faults.py`: those that earlier releases had, and side
 conditions removed from the reductions. *Caught by* is the comparison or audit that failed on a generated
 spec; no named test takes part in it. *Specs* counts those up to the first catch. To save time, each
 spec is first checked with all faults that are still uncaught. A fault is caught only if the spec then fails
@@ -82,7 +84,8 @@ def render_results(
 
 
 def main() -> None:
-    parser = page_parser("bench.planted", "Count the planted faults that generated specs catch.")
+    parser = page_parser("tests.planted", "Count the planted faults that generated specs catch.")
+    parser.set_defaults(output=Path(__file__).with_name("RESULTS.md"))
     parser.add_argument("--seed", type=int, default=0, help="of the first spec")
     parser.add_argument("--specs", type=int, default=3_000, help="give up after this many specs")
     args = parser.parse_args()

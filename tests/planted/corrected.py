@@ -6,7 +6,7 @@ expected to find are in `faults.py`.
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 #: The faults in `conditions/` that undo such a correction.
 CORRECTED_CONDITIONS = (
@@ -23,34 +23,35 @@ CORRECTED_CONDITIONS = (
     "widening: no alarm stays open",
 )
 
-_UNSEEN = "histories/test_unseen_events.py"
-_COVERS = "checker/test_guarantee_parts.py::test_a_line_about_a_begun_saga_covers_its_part"
-_CALL_WAITS = "frontend/test_call_waits.py::test_"
-_SYNCHRONOUS = "frontend/test_synchronous_crashes.py::test_"
-_PLAIN = "frontend/test_crash_points.py::test_the_verdict_is_that_of_the_plain_meaning"
+_UNSEEN = "guarantees/test_unseen_events.py"
+_COVERS = "guarantees/test_parts_at_rest.py::test_a_line_about_a_begun_saga_covers_its_part"
+_CALL_WAITS = "components/calls/test_call_waits.py::test_"
+_SYNCHRONOUS = "faults/crashes/test_synchronous_crashes.py::test_"
+_PLAIN = "faults/crashes/test_crash_points.py::test_the_verdict_is_that_of_the_plain_meaning"
 _POINTS, _FAIL = "frontend.lower.faults.crash_points", "frontend.lower.faults.fail"
 _NEXT_STEP = (
-    "frontend/test_slow_timeouts.py"
+    "components/calls/test_slow_timeouts.py"
     "::test_after_a_fault_a_call_is_only_slow_if_its_next_step_is_enabled"
 )
 
-_SCENARIO = "frontend/test_merged_copies.py::test_a_scenario_sees_every_copy"
-_RECORDED = "histories/test_recorded_events.py::test_"
-_CAPTURED = "frontend/test_captured_names.py::test_a_name_keeps_its_meaning"
-_RESOLVER = "frontend/test_resolver.py::test_"
-_DROPPED = "frontend/test_dropped_code.py::test_"
-_LATER_PASS = "frontend/test_later_passes.py::test_verdict"
+_SCENARIO = "language/messages/test_merged_copies.py::test_a_scenario_sees_every_copy"
+_RECORDED = "histories/test_command_on_events.py::test_"
+_CAPTURED = "language/names/test_captured_names.py::test_a_name_keeps_its_meaning"
+_RESOLVER = "language/names/test_resolver.py::test_"
+_DROPPED = "language/expressions/test_dropped_operands.py::test_"
+_LATER_PASS = "language/lowering/test_order_of_passes.py::test_verdict"
 
 CORRECTED = {
     "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
         f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
     ),
     "0.13.0: rows that cannot be judged are a way out": Fault(
-        "checker/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_no_way_out",
+        "guarantees/transactions/test_acid_outcomes.py"
+        "::test_rows_that_the_observer_cannot_judge_are_no_way_out",
         Skip("checker.strategies.stuck.verdicts", "NeverStuck._find_unjudged_ways_out", "{}"),
     ),
     "0.13.0: the fault of a component is a way out": Fault(
-        "checker/test_never_stuck.py::test_the_definition[fault of a component]",
+        "properties/stuck/test_never_stuck.py::test_the_definition[fault of a component]",
         Edit("frontend.lower.work_steps", " or can_reach_emit(action.body)", ""),
     ),
     "0.13.0: a scenario lets a merged copy vanish": Fault(
@@ -61,21 +62,21 @@ CORRECTED = {
         Edit("traces.scenarios.enact", " if before[name] != after[name]", ""),
     ),
     "0.13.0: a duplicate stands for a merged message at another place of its queue": Fault(
-        "frontend/test_merged_copies.py::test_the_loss_of_a_later_message_does_not_join_two_batches",
+        "language/messages/test_merged_copies.py::test_the_loss_of_a_later_message_does_not_join_two_batches",
         Edit("traces.runs.alike", "self._relies_on_order = True", "pass"),
     ),
     "0.13.0: a merged message need not arrive after an earlier duplicate": Fault(
-        "frontend/test_merged_copies.py"
+        "language/messages/test_merged_copies.py"
         "::test_an_earlier_duplicate_does_not_deliver_the_last_message_of_a_queue",
         Skip("traces.runs.alike", "_Queue.begins_with_merged", "False"),
     ),
     "0.13.0: a log lets a merged copy vanish": Fault(
-        "frontend/test_merged_copies.py"
+        "language/messages/test_merged_copies.py"
         "::test_a_violation_is_not_reported_on_a_run_in_which_a_copy_vanishes",
         Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),
     ),
     "0.13.0: a corrupted copy always arrives before its original": Fault(
-        "frontend/test_merged_copies.py"
+        "language/messages/test_merged_copies.py"
         "::test_a_conditional_corruption_strikes_a_copy_anywhere_in_a_queue[behind]",
         Edit("frontend.lower.faults.corrupt", "[ahead, behind, between]", "[ahead]"),
     ),
@@ -84,15 +85,15 @@ CORRECTED = {
         Skip("frontend.lower.flips", "_flip_from_saved_value", "body"),
     ),
     "0.13.0: quorum handlers stop time unnoticed": Fault(
-        "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
+        "faults/time/test_deadline_cycles.py::test_a_cycle_is_a_violation",
         Edit("frontend.lower.deadline_cycles", "if not (quorums and has_time):", "if True:"),
     ),
     "0.13.0: clocks that start apart stop each other": Fault(
-        "frontend/test_time.py::test_clocks_that_start_apart_go_on",
+        "faults/time/test_clocks.py::test_clocks_that_start_apart_go_on",
         Skip("frontend.lower.clocks", "_start_apart", "False"),
     ),
     "0.13.0: `drift` removes the tick of all clocks": Fault(
-        "frontend/test_time.py::test_drift_removes_no_run",
+        "faults/time/test_clocks.py::test_drift_removes_no_run",
         Edit(
             "frontend.lower.clocks",
             "together = [clock for clock in declared",
@@ -100,7 +101,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: `drift` forces ticks beyond a declared drift": Fault(
-        "frontend/test_time.py::test_drift_forces_no_tick_beyond_the_declared_limit",
+        "faults/time/test_clocks.py::test_drift_forces_no_tick_beyond_the_declared_limit",
         Skip("frontend.lower.clocks", "_excuse_added_ticks", "ticks"),
     ),
     "0.13.0: two responses in one step cancel out": Fault(
@@ -116,7 +117,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: an index ignores its set of nodes": Fault(
-        "frontend/test_indexed_sets.py::test_an_index_selects_a_member[others]",
+        "language/expressions/test_indexed_sets.py::test_an_index_selects_a_member[others]",
         Edit("frontend.typecheck.expressions", " and not _is_whole_role(of):", " and False:"),
     ),
     "0.13.0: a name in a pattern compares with a namesake": Fault(
@@ -152,15 +153,16 @@ CORRECTED = {
         Edit("frontend.typecheck.resolver.uses", " or name.text in OF_EVERY_NODE", ""),
     ),
     "0.13.0: an abstract call loses its delay bound": Fault(
-        "frontend/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",
+        "properties/refinement/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",
         Edit("frontend.typecheck.refinement", "0 if is_zero else 1", "0"),
     ),
     "0.13.0: a node's variable has its type in the first role": Fault(
-        "frontend/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",
+        "language/names/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",
         Edit("frontend.typecheck.members", "[value.type, result.type]", "[value.type]"),
     ),
     "0.13.0: a timer that nothing assigns is a constant": Fault(
-        "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",
+        "faults/partitions/test_reachable_servers.py"
+        "::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",
         Edit("frontend.lower.writers", "*program.timers, ", ""),
     ),
     "0.13.0: a tick evaluates a deadline of a node that is down": Fault(
@@ -172,7 +174,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: a fractional `:time` is rounded": Fault(
-        "histories/test_histories_reading.py::test_a_nanosecond_orders_the_events_of_jepsen",
+        "histories/formats/test_reading.py::test_a_nanosecond_orders_the_events_of_jepsen",
         Skip("histories.formats.jepsen", "restore_times", "list(history)"),
     ),
     "0.13.0: an answer overtakes its deferred cause": Fault(
@@ -220,11 +222,11 @@ CORRECTED = {
         Skip("frontend.lower.clients", "group_clients", "[Clients(program, history)]"),
     ),
     "0.13.0: a second request hides the first after a violation": Fault(
-        "frontend/test_availability.py::test_an_overlapped_request_stays_unanswered",
+        "guarantees/availability/test_availability.py::test_an_overlapped_request_stays_unanswered",
         Edit("frontend.lower.available", "and has_invocations:", "and False:"),
     ),
     "0.13.0: other rows catch up for a mirror": Fault(
-        "checker/test_mirrors.py::test_other_rows_cannot_catch_up_for_a_mirror",
+        "guarantees/transactions/test_mirrors.py::test_other_rows_cannot_catch_up_for_a_mirror",
         Edit(
             "frontend.mirrors",
             "set(_list_recovered(program, code, history))",
@@ -274,11 +276,11 @@ CORRECTED = {
         Skip("frontend.lower.faults.outage", "_HandlerOutages.rewrite", "action"),
     ),
     "0.13.0: no whole step follows one that an outage interrupts": Fault(
-        "frontend/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
+        "faults/crashes/test_staggered_outages.py::test_whole_steps_can_follow_an_interrupted_one",
         Skip("frontend.lower.faults.crash", "_find_staggered_outages", "{}"),
     ),
     "0.13.0: a node that an outage stops early runs its crash code at once": Fault(
-        "frontend/test_staggered_outages.py::"
+        "faults/crashes/test_staggered_outages.py::"
         "test_no_node_acts_on_the_crash_of_another_before_the_outage_stops_it",
         Edit(
             "frontend.lower.faults.crash",
@@ -287,7 +289,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: a node that an outage stops early never crashes": Fault(
-        "frontend/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
+        "faults/crashes/test_staggered_outages.py::test_a_node_that_stops_early_loses_its_memory",
         Edit("frontend.lower.faults.crash", "(*rejoin, *resets,", "(*resets,"),
     ),
     "0.14.0: a step that no handler accepts runs up to a crash": Fault(
@@ -309,15 +311,16 @@ CORRECTED = {
         ),
     ),
     "0.14.0: an opening match takes a step": Fault(
-        "frontend/test_control_points.py::test_a_thread_begins_in_its_arm_of_an_opening_match[loop]",
+        "language/processes/test_control_points.py"
+        "::test_a_thread_begins_in_its_arm_of_an_opening_match[loop]",
         Edit("frontend.lower.flow.build", "if not self._is_fixed_test(first):", "if True:"),
     ),
     "0.14.0: the condition of an outage hides runs": Fault(
-        "frontend/test_staggered_outages.py::test_a_condition_needs_a_single_moment",
+        "faults/crashes/test_staggered_outages.py::test_a_condition_needs_a_single_moment",
         Skip("frontend.typecheck.faults", "_check_conditional_outages"),
     ),
     "0.14.0: a disk tears only on request": Fault(
-        "frontend/test_torn_writes.py::test_a_disk_tears_unless_the_fault_says_otherwise",
+        "faults/crashes/test_torn_writes.py::test_a_disk_tears_unless_the_fault_says_otherwise",
         Edit("ir.protocol", "UNTORN not in self.flags", '"with torn writes" in self.flags'),
     ),
     "0.13.0: a merged call hides the read in a `return`": Fault(
@@ -333,11 +336,11 @@ CORRECTED = {
         f"{_PLAIN}[counted_steps]", Edit(_FAIL, "despite=harmless", 'despite=[*harmless, "next"]')
     ),
     "0.14.0: leaving the bound is a way out": Fault(
-        "checker/test_never_stuck.py::test_with_reductions[unread loop at the bound]",
+        "properties/stuck/test_never_stuck.py::test_with_reductions[unread loop at the bound]",
         Edit("checker.strategies.stuck.state_graph", "if shown.has_hopeless_node", "if False"),
     ),
     "0.14.0: work that ends beyond the bound is never stuck": Fault(
-        "checker/test_never_stuck.py::test_the_definition[work ends beyond the bound]",
+        "properties/stuck/test_never_stuck.py::test_the_definition[work ends beyond the bound]",
         Edit(
             "checker.strategies.stuck.methods",
             "if method.needs(Condition.NO_BOUND) and",
@@ -345,11 +348,11 @@ CORRECTED = {
         ),
     ),
     "0.14.0: a plain top-level action is work": Fault(
-        "checker/test_never_stuck.py::test_the_definition[plain top-level action]",
+        "properties/stuck/test_never_stuck.py::test_the_definition[plain top-level action]",
         Edit("frontend.typecheck.program", "y.Kind.REQUEST if", "y.Kind.ACTION if"),
     ),
     "0.14.0: an expected violation hides a range error": Fault(
-        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-finite]",
+        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-finite]",
         Edit(
             "checker.subject",
             "return any(isinstance(e, ExpectAll) for e in self.job.expectations)",
@@ -357,19 +360,19 @@ CORRECTED = {
         ),
     ),
     "0.14.0: a variant skips the range errors": Fault(
-        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-growing]",
+        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-growing]",
         Edit("checker.plan.variants", "skipped and combined.evidence.requires_errors", "False"),
     ),
     "0.14.0: a reached goal hides a range error": Fault(
-        "checker/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[only a goal-finite]",
+        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[only a goal-finite]",
         Edit("checker.subject", "return not (violated or others)", "return False"),
     ),
     "0.14.0: a bound without states passes": Fault(
-        "checker/test_empty_bounds.py::test_nothing_holds_without_a_state[sample-0..2]",
+        "properties/test_empty_exploration_bounds.py::test_nothing_holds_without_a_state[sample-0..2]",
         Skip("checker.review.hazards.bounds", "find_empty_bound", "iter(())"),
     ),
     "0.13.0: fresh messages ignore copies that are merged in a queue": Fault(
-        "checker/test_fresh_messages.py::test_a_stuck_design_is_not_proved[copies merge in a queue]",
+        "properties/stuck/test_fresh_messages.py::test_a_stuck_design_is_not_proved[copies merge in a queue]",
         Edit(
             "checker.strategies.stuck.methods",
             "if method.needs(Condition.HARMLESS_COPIES) and",
@@ -381,11 +384,11 @@ CORRECTED = {
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._classify_thread", "ServeWaits.NEVER"),
     ),
     "0.13.0: no fault strikes a late reply": Fault(
-        "reduce/test_late_replies.py::test_a_fault_of_a_late_reply_frees_a_timeout",
+        "reduce/messages/test_late_replies.py::test_a_fault_of_a_late_reply_frees_a_timeout",
         Skip("ir.access", "records_faults_of", "False"),
     ),
     "0.13.0: the condition of a fault is defined for a late reply": Fault(
-        "reduce/test_late_replies.py::test_the_condition_of_a_fault_must_be_defined",
+        "reduce/messages/test_late_replies.py::test_the_condition_of_a_fault_must_be_defined",
         Skip("ir.total", "has_undefined_fault", "False"),
     ),
     "0.13.0: a statement of a database never blocks `serve`": Fault(
@@ -401,39 +404,39 @@ CORRECTED = {
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._may_keep_rows", "False"),
     ),
     "0.13.0: any hidden `atomic` joins its arm": Fault(
-        "frontend/test_hidden_arms.py::test_hide_changes_no_verdict[partition]",
+        "components/test_hidden_arms.py::test_hide_changes_no_verdict[partition]",
         Skip("frontend.lower.flow.merging", "_is_remote_call", "True"),
     ),
     "0.13.0: a client that waits for a message has terminated": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[client_awaits_message]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[client_awaits_message]",
         Edit("frontend.lower.processes", "number or edge.receive or", "number or"),
     ),
     "0.13.0: a client that cannot start has terminated": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[client_awaits_start]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[client_awaits_start]",
         Skip("frontend.lower.processes", "_Lowered._started", "()"),
     ),
     "0.13.0: a timeout with part of a quorum is idle": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[timeout_in_quorum]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[timeout_in_quorum]",
         Edit("frontend.lower.flow.build", "point.labels or point.fresh", "point.labels"),
     ),
     "0.13.0: a hidden procedure skips an argument": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[skipped_argument]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[skipped_argument]",
         Skip("frontend.lower.procs", "_Inliner._check_arguments", "()"),
     ),
     "0.13.0: an evident test does not commit to its branch": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[evident_branch]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[evident_branch]",
         Skip("frontend.lower.flow.commitment", "Commitments.find_needed", "set()"),
     ),
     "0.13.0: a match on the thread's number leaves its label": Fault(
-        "frontend/test_thread_steps.py::test_a_corrected_verdict[match_at_label]",
+        "language/processes/test_thread_steps.py::test_a_corrected_verdict[match_at_label]",
         Edit("frontend.lower.flow.build", "if self._is_fixed_test(first):", "if False:"),
     ),
     "0.13.0: a later evident test hides a loop": Fault(
-        "frontend/test_thread_steps.py::test_an_evident_test_takes_a_step_that_a_property_notices",
+        "language/processes/test_thread_steps.py::test_an_evident_test_takes_a_step_that_a_property_notices",
         Edit("frontend.lower.flow.commitment", "self._pass_tests(target)[0]", "target"),
     ),
     "0.13.0: a fault in the handler of a merged copy is not recorded": Fault(
-        "frontend/test_first_faults.py::test_a_backlog_survives_a_fault_in_its_handler",
+        "components/calls/test_timeouts_after_a_fault.py::test_a_backlog_survives_a_fault_in_its_handler",
         Edit(
             "frontend.lower.faults.occurred",
             "    body = insert_after(action.body, _marks_fault, (_SET,))",
@@ -441,15 +444,16 @@ CORRECTED = {
         ),
     ),
     "0.13.0: an unlimited duplicate is no fault until it arrives": Fault(
-        "frontend/test_first_faults.py::test_an_unlimited_duplicate_occurs_before_its_message_arrives",
+        "components/calls/test_timeouts_after_a_fault.py"
+        "::test_an_unlimited_duplicate_occurs_before_its_message_arrives",
         Skip("frontend.lower.faults.occurred", "_copy_early", "None"),
     ),
     "0.13.0: a loss takes a whole backlog": Fault(
-        "frontend/test_first_faults.py::test_a_backlog_survives_the_loss_of_one_copy",
+        "components/calls/test_timeouts_after_a_fault.py::test_a_backlog_survives_the_loss_of_one_copy",
         Skip("frontend.lower.faults.copies", "spare_copy", "None"),
     ),
     "0.13.0: a literal set shows no call number": Fault(
-        "checker/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
+        "components/calls/test_call_numbers.py::test_each_use_of_a_number_is_found[literal set]",
         Edit("frontend.call_numbers", "case x.Make(t.Set()):", "case x.Make(t.Bool()):"),
     ),
     "0.13.0: peers that call each other wait in a circle": Fault(
@@ -466,7 +470,7 @@ CORRECTED = {
         ),
     ),
     "0.13.0: `corrupt` alters no call number": Fault(
-        "checker/test_call_numbers.py::test_the_early_answer_to_a_corrupted_request_is_found",
+        "components/calls/test_call_numbers.py::test_the_early_answer_to_a_corrupted_request_is_found",
         Edit("frontend.call_numbers", "all(fault.message in others for", "all(True for"),
     ),
     "0.12.0: a server that cannot start is only slow": Fault(
@@ -478,62 +482,61 @@ CORRECTED = {
         Skip("frontend.lower.slow_calls", "_SlownessTests._is_serve_blocked", "x.FALSE"),
     ),
     "0.12.0: a quorum from a set of nodes counts every role": Fault(
-        "frontend/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[self.members-2]",
+        "language/messages/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[self.members-2]",
         Edit("frontend.typecheck.messages", "among == x.whole(of)", "not isinstance(among, x.Lit)"),
     ),
     "0.12.0: a further partition removes the kept links": Fault(
-        "frontend/test_kept_links.py::test_a_further_kind_of_partition_takes_no_run_away",
+        "faults/partitions/test_kept_links.py::test_a_further_kind_of_partition_takes_no_run_away",
         Edit(
             "frontend.lower.faults.partition", "any(map(_splits_servers", "all(map(_splits_servers"
         ),
     ),
     "0.12.0: a lasting partition cannot turn into one that heals": Fault(
-        "frontend/test_kept_links.py::test_a_partition_that_heals_replaces_an_equal_one_that_lasts",
+        "faults/partitions/test_kept_links.py::test_a_partition_that_heals_replaces_an_equal_one_that_lasts",
         Skip("frontend.lower.faults.partition", "_Traits.list_changes", "[]"),
     ),
     "0.12.0: a thread receives over the link of another": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_beside_long_poll]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_beside_long_poll]",
         Skip("frontend.lower.faults.kept_links", "KeptLinks._restrict_receipt", "step"),
     ),
     "0.12.0: an operation waits for the answer that another thread gets": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_shared_answer]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_shared_answer]",
         Skip("frontend.lower.shared_answers", "SharedAnswers.pass_within_client", "False"),
     ),
     "0.12.0: a handler relays an answer from the link of another operation": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_relay_beside_long_poll]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_relay_beside_long_poll]",
         Skip("frontend.lower.shared_answers", "SharedAnswers.pass_over_links", "False"),
     ),
     "0.12.0: an operation waits for the answers that earlier ones have left": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_second_answers]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_second_answers]",
         Edit("frontend.lower.contacts", "self.leaves_answer = True", "pass"),
     ),
     "0.12.0: an operation waits for the answer that another client gets": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_through_other_client]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_through_other_client]",
         Skip("frontend.lower.shared_answers", "SharedAnswers.come_from", "False"),
     ),
     "0.12.0: the report omits that a client keeps links across a partition": Fault(
-        "frontend/test_kept_links.py::test_the_report_names_the_clients_that_keep_links",
+        "faults/partitions/test_kept_links.py::test_the_report_names_the_clients_that_keep_links",
         Skip("frontend.unpartitioned", "describe_kept_links", "''"),
     ),
     "0.12.0: an operation polls a copy of the answer that another thread gets": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_polled_copy]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_polled_copy]",
         Edit("frontend.lower.shared_answers", "if changed & deciding:", "if False:"),
     ),
     "0.12.0: a transaction waits for another session of its thread": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_nested_sessions]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_nested_sessions]",
         Skip("frontend.lower.shared_answers", "SharedAnswers._interleaves_sessions", "False"),
     ),
     "0.13.0: `time_format` drops the zone": Fault(
-        "analyses/conformance/test_time_formats.py"
-        "::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
+        "log/test_time_formats.py::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
         Edit("base.timestamps", "leap_seconds - offset", "leap_seconds"),
     ),
     "0.13.0: the exit code of a library is a verdict": Fault(
-        "cli/test_supervisor.py::test_only_an_announced_exit_code_counts",
+        "cli/test_worker_failures.py::test_only_an_announced_exit_code_counts",
         Edit("cli.process.supervisor", "report_sudden_exit(status, facts)", "status"),
     ),
     "0.13.0: one expected unknown excuses all": Fault(
-        "cli/test_expected_unknown.py::test_another_unknown_property_fails[all hold]",
+        "large_models/test_expected_unknown.py::test_another_unknown_property_fails[all hold]",
         Edit(
             "checker.expectations",
             "if result.name in named or isinstance(result.prop, _IMPLICIT):",
@@ -541,35 +544,38 @@ CORRECTED = {
         ),
     ),
     "0.13.0: the role of a standby is guessed": Fault(
-        "frontend/test_declared_servers.py::test_a_role_without_operations_is_not_taken_for_a_client",
+        "faults/partitions/test_declared_servers.py"
+        "::test_a_role_without_operations_is_not_taken_for_a_client",
         Skip("frontend.lower.topology", "_Roles.list_unclear_sends", "[]"),
     ),
     "0.13.0: a check with a checkpoint does not start again": Fault(
-        "checker/test_endless_checkpoints.py::test_a_check_with_a_checkpoint_starts_again",
+        "checker/saved_work/test_endless_checkpoints.py::test_a_check_with_a_checkpoint_starts_again",
         Edit("checker.api", "known.inspect = partial(restart_if_exceeded, job)", "pass"),
     ),
     "0.12.0: a proof on the unordered network ends the search for range errors": Fault(
-        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
+        "checker/proofs/test_fifo_as_unordered.py"
+        "::test_the_observer_of_a_violated_guarantee_can_fail[a proof]",
         Edit("checker.plan.variants", "if not combined.may_hide_range_error():", "if True:"),
     ),
     "0.11.0: all nodes meet a goal at once": Fault(
-        "checker/test_never_stuck.py::test_the_definition[nodes in turn]",
+        "properties/stuck/test_never_stuck.py::test_the_definition[nodes in turn]",
         Skip("ir.goals", "_find_body", "None"),
     ),
     "0.11.0: only fair steps contest the last copy": Fault(
-        "checker/test_last_copies.py::test_a_duplicate_keeps_a_violation[restart]",
+        "properties/liveness/test_fairness_under_duplicates.py::test_a_duplicate_keeps_a_violation[restart]",
         Edit("frontend.lower.contested", "len(fair) < len(takers) or ", ""),
     ),
     "0.11.0: two processes do not contest the last copy": Fault(
-        "checker/test_last_copies.py::test_a_duplicate_keeps_a_violation[two processes]",
+        "properties/liveness/test_fairness_under_duplicates.py"
+        "::test_a_duplicate_keeps_a_violation[two processes]",
         Edit("frontend.lower.contested", "len(alternatives) > 1", "False"),
     ),
     "0.11.0: every wait of `serve` is only slow": Fault(
-        "frontend/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
+        "components/calls/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
         Skip("frontend.lower.slow_calls", "_SlownessTests._is_held_up", "x.FALSE"),
     ),
     "0.11.0: the `serve` of a call without a budget never waits": Fault(
-        "frontend/test_slow_timeouts.py"
+        "components/calls/test_slow_timeouts.py"
         "::test_a_fault_may_hold_up_the_handler_of_a_call_without_a_budget[lose Copied at most 1]",
         Edit(
             "frontend.lower.serve_waits",
@@ -578,23 +584,23 @@ CORRECTED = {
         ),
     ),
     "0.11.0: a fault condition reads no call number": Fault(
-        "checker/test_call_numbers.py::test_the_loss_of_the_second_reply_is_found",
+        "components/calls/test_call_numbers.py::test_the_loss_of_the_second_reply_is_found",
         Edit("frontend.call_numbers", "if part.message in self._kinds:", "if False:"),
     ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
-        "backends/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
+        "backends/generated_code/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),
     ),
     "0.9.0: a scan does not read an absent row": Fault(
-        "histories/test_database_scans.py::test_a_lost_insert_is_explained",
+        "guarantees/transactions/test_database_scans.py::test_a_lost_insert_is_explained",
         Edit("histories.observing.database.observer", "RULES | SEARCH_RULES if", "RULES if"),
     ),
     "0.9.0: every client reaches both sides": Fault(
-        "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable",
+        "faults/partitions/test_reachable_servers.py::test_a_client_that_needs_both_replicas_is_unavailable",
         Skip("frontend.lower.contacts", "ContactProof.uses_one_server"),
     ),
     "0.8.0: deadlines stop time unnoticed": Fault(
-        "frontend/test_deadline_cycles.py::test_a_cycle_is_a_violation",
+        "faults/time/test_deadline_cycles.py::test_a_cycle_is_a_violation",
         Edit(
             "frontend.lower.standstill",
             "find_deadline_cycles(program) if program.watches_deadlines else None",
@@ -602,71 +608,72 @@ CORRECTED = {
         ),
     ),
     "0.8.0: a shared step stops with a node that it mentions": Fault(
-        "frontend/test_shared_steps.py::test_functions_and_faults_do_not_tie_the_step_to_a_node",
+        "language/processes/test_shared_steps.py::test_functions_and_faults_do_not_tie_the_step_to_a_node",
         Skip("frontend.lower.shared_steps", "_needs_node", "_mentions_node(step)"),
     ),
     "0.8.0: properties miss a shared step without a node": Fault(
-        "frontend/test_shared_steps.py::test_properties_and_scenarios_see_the_step",
+        "language/processes/test_shared_steps.py::test_properties_and_scenarios_see_the_step",
         Edit("frontend.lower.shared_steps", "hosts=hosts)", "hosts=())"),
     ),
     "0.8.0: the end of any operation is a response": Fault(
-        "frontend/test_availability.py::test_the_end_of_another_operation_is_no_response",
+        "guarantees/availability/test_availability.py::test_the_end_of_another_operation_is_no_response",
         Edit("frontend.lower.available", "len(self._methods) > 1", "False"),
     ),
     "0.7.0: a constant removes a role from its group": Fault(
-        "frontend/test_spellings.py::test_a_constant_removes_no_role_from_a_group",
+        "language/syntax/test_equivalent_designs.py::test_a_constant_removes_no_role_from_a_group",
         Skip("frontend.lower.recorders", "note_recorders", "program"),
     ),
     "0.7.0: a server stops with its clients": Fault(
-        "frontend/test_spellings.py::test_a_delivery_times_out_while_its_consumer_is_paused",
+        "language/syntax/test_equivalent_designs.py::test_a_delivery_times_out_while_its_consumer_is_paused",
         Edit("frontend.lower.roles", "is_shared=action.is_shared,", "is_shared=False,"),
     ),
     "0.7.0: nested appends never survive": Fault(
-        "frontend/test_spellings.py::test_appends_may_survive_at_any_depth",
+        "language/syntax/test_equivalent_designs.py::test_appends_may_survive_at_any_depth",
         Skip("frontend.lower.faults.disk", "has_log", "isinstance(of, t.Seq)"),
     ),
     "0.7.0: a name from alternatives changes its value": Fault(
-        "frontend/test_spellings.py::test_a_name_from_alternatives_keeps_its_value",
+        "language/syntax/test_equivalent_designs.py::test_a_name_from_alternatives_keeps_its_value",
         Skip("frontend.typecheck.field_patterns", "FieldChecker._can_change", "False"),
     ),
     "0.6.0: C accepts any integer": Fault(
-        "backends/test_large_integers.py::test_one_large_number_is_enough",
+        "backends/generated_code/test_large_integers.py::test_one_large_number_is_enough",
         Skip("backends.c.codegen.support", "find_large_integer", "None"),
     ),
     "0.6.0: the bound of a choice overflows": Fault(
-        "backends/test_large_integers.py::test_the_bound_that_a_guard_gives_a_choice_does_not_overflow",
+        "backends/generated_code/test_large_integers.py"
+        "::test_the_bound_that_a_guard_gives_a_choice_does_not_overflow",
         Skip("ir.signatures", "fits_word"),
     ),
     "0.6.0: a sum wraps": Fault(
-        "backends/test_large_integers.py::test_a_sum_beyond_the_limit_is_a_range_error",
+        "backends/generated_code/test_large_integers.py::test_a_sum_beyond_the_limit_is_a_range_error",
         Edit("backends.c.codegen.folds", "return _saturating_sum(emit, e)", "pass"),
     ),
     "0.6.0: literals are computed in 32 bits": Fault(
-        "backends/test_large_integers.py::test_arithmetic_reaches_each_power",
+        "backends/generated_code/test_large_integers.py::test_arithmetic_reaches_each_power",
         Skip("backends.c.codegen.access", "is_large", "False"),
     ),
     "0.6.0: a set has the order of a bag": Fault(
-        "backends/test_order.py::test_every_engine_takes_the_same_element",
+        "backends/generated_code/test_collection_order.py::test_every_engine_takes_the_same_element",
         Skip("ir.types", "sort_set", "sort_bag(of, elements)"),
     ),
     "0.13.0: a design has a class although time stops": Fault(
-        "checker/test_expected_class.py::test_there_is_no_class_if_a_partition_stops_time",
+        "analyses/test_cap_expectations.py::test_there_is_no_class_if_a_partition_stops_time",
         Skip("checker.verdicts", "doubt_if_time_stops", "result"),
     ),
     "0.13.0: a limit leaves the other faults out of a class": Fault(
-        "checker/test_expected_class.py::test_a_limit_does_not_leave_the_other_faults_out_of_the_class",
+        "analyses/test_cap_expectations.py::test_a_limit_does_not_leave_the_other_faults_out_of_the_class",
         Edit("checker.comparison.cap.classes", " and self._may_need_other_faults", " and False"),
     ),
     "0.13.0: a strict check ignores tolerated faults at rest": Fault(
-        "checker/test_guarantee_parts.py::test_a_check_covers_the_part_under_the_tolerated_faults",
+        "guarantees/test_parts_at_rest.py::test_a_check_covers_the_part_under_the_tolerated_faults",
         Skip("checker.comparison.tolerance.pins", "_demand_parts", "()"),
     ),
     "0.13.0: a strict check ignores excuses with tolerated faults": Fault(
-        "checker/test_tolerated_excuses.py::test_a_run_that_is_excused_with_the_tolerated_faults_fails",
+        "analyses/test_tolerated_excuses.py::test_a_run_that_is_excused_with_the_tolerated_faults_fails",
         Skip("checker.comparison.tolerance.pins", "list_tolerated_readings", "()"),
     ),
     "0.13.0: another violation excuses the part of a tolerant guarantee": Fault(
-        "checker/test_guarantee_parts.py"
+        "guarantees/test_parts_at_rest.py"
         "::test_another_violation_does_not_excuse_the_part_of_a_tolerant_guarantee",
         Edit("checker.expectations", "pinned = list_pinned_names(job)", "pinned = []"),
     ),
@@ -675,12 +682,11 @@ CORRECTED = {
         Edit("base.timestamps", " * 1000 + nanoseconds", " * 1000"),
     ),
     "0.13.0: a log without merged copies has no guarantees": Fault(
-        "analyses/conformance/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
+        "log/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
         Edit("analyses.conformance.whole", "self._source._replace(program=", "Lowered(program="),
     ),
     "0.13.0: a common step skips the ids without further lines": Fault(
-        "analyses/conformance/test_ids.py"
-        "::test_a_common_step_must_be_possible_for_an_id_without_further_lines",
+        "log/test_ids.py::test_a_common_step_must_be_possible_for_an_id_without_further_lines",
         Skip("analyses.conformance.ids.merging", "Merger._spread_to_retired"),
     ),
     "0.13.0: a restart for one id hides that the node is up": Fault(
@@ -688,11 +694,12 @@ CORRECTED = {
         Edit("histories.formats.events", "self._add_failure(None, event)", "pass"),
     ),
     "0.14.0: a `forall` that the goal does not use stays in the trigger": Fault(
-        "frontend/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",
+        "properties/liveness/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",
         Skip("frontend.syntax.grouping", "_Finder._check_leads_to", "()"),
     ),
     "0.14.0: `always` covers only the left side of `or`": Fault(
-        "frontend/test_temporal_forms.py::test_a_formula_that_says_less_than_it_seems_to_is_refused",
+        "properties/liveness/test_temporal_forms.py"
+        "::test_a_formula_that_says_less_than_it_seems_to_is_refused",
         Skip("frontend.syntax.grouping", "_Finder._check_temporal_operand", "()"),
     ),
     "0.13.0: the veto of an unnamed node is ignored": Fault(
@@ -704,23 +711,24 @@ CORRECTED = {
         Skip("histories.formats.fields", "_lacks_year", "False"),
     ),
     "0.6.0: failed calls stay counted": Fault(
-        "backends/test_failed_calls.py::test_a_later_call_succeeds[many_successors]",
+        "backends/generated_code/test_failed_calls.py::test_a_later_call_succeeds[many_successors]",
         Edit("backends.c.codegen.deciders", "in forget_calls(self._system))", "in ())"),
     ),
     "0.6.0: `mutate` skips an action that is turned off": Fault(
-        "frontend/test_component_faults.py::test_mutate_runs_an_action_that_constants_turn_off",
+        "components/test_emitted_faults.py::test_mutate_runs_an_action_that_constants_turn_off",
         Skip("frontend.typecheck.faults", "list_mutated", "frozenset()"),
     ),
     "0.5.0: a read after an own write is never dirty": Fault(
-        "histories/test_definitions_of_transactions.py::test_recordings",
+        "guarantees/transactions/test_definitions_of_transactions.py::test_recordings",
         Edit("histories.isolation.reading", "if seen not in own:", "if not own:"),
     ),
     "0.5.0: a mapping may be undefined at the start": Fault(
-        "checker/test_refinement.py::test_a_mapping_that_is_undefined_at_the_start_cuts_off_no_run",
+        "properties/refinement/test_refinement.py"
+        "::test_a_mapping_that_is_undefined_at_the_start_cuts_off_no_run",
         Skip("backends.assertions", "is_initial_check", "False"),
     ),
     "0.5.0: time waits for a fault": Fault(
-        "frontend/test_time_and_faults.py::test_time_waits_only_for_a_path_without_a_fault",
+        "faults/time/test_time_and_faults.py::test_time_waits_only_for_a_path_without_a_fault",
         Skip("frontend.lower.deadlines", "may_need_fault", "False"),
     ),
 }

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from bench.planted.conditions import collect_conditions
-from bench.planted.corrected import CORRECTED, CORRECTED_CONDITIONS
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.conditions import collect_conditions
+from tests.planted.corrected import CORRECTED, CORRECTED_CONDITIONS
+from tests.planted.edits import Edit, Fault, Skip
 
 #: Faults that an earlier release had.
 HISTORICAL = {
     "a client that gets unsolicited messages reaches both sides": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_write_all_on_hello]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_write_all_on_hello]",
         Edit("frontend.lower.topology", "self._list_unsolicited(client, servers)", "[]"),
     ),
     "a nested operation may choose another server": Fault(
-        "frontend/test_kept_links.py::test_availability[bad_nested_operations]",
+        "faults/partitions/test_kept_links.py::test_availability[bad_nested_operations]",
         Edit(
             "frontend.lower.contacts",
             "self._joins_operations or others:",
@@ -29,7 +29,7 @@ HISTORICAL = {
         ),
     ),
     "a widened `none` is lost in SMT sets": Fault(
-        "checker/test_audit.py::test_the_encoding_adds_a_widened_none_to_a_set",
+        "checker/proofs/test_audit.py::test_the_encoding_adds_a_widened_none_to_a_set",
         Edit(
             "smt.operators",
             " and key in v.places(type):\n        return [(v.places(type)[key], True)]",
@@ -37,19 +37,19 @@ HISTORICAL = {
         ),
     ),
     "only the last copy of a backlog satisfies fairness": Fault(
-        "checker/test_endless_retries.py::test_any_copy_satisfies_fairness",
+        "large_models/retries/test_endless_retries.py::test_any_copy_satisfies_fairness",
         Skip("frontend.lower.backlogs", "_list_fair_copies", "[]"),
     ),
     "a declared duplicate hides the last copy of a backlog": Fault(
-        "checker/test_endless_retries.py::test_a_declared_duplicate_hides_no_copy",
+        "large_models/retries/test_endless_retries.py::test_a_declared_duplicate_hides_no_copy",
         Skip("frontend.lower.backlogs", "may_miss_receipts", "False"),
     ),
     "a merged send is no step": Fault(
-        "traces/test_validate.py::test_a_merged_send_is_a_step",
+        "traces/runs/test_validation.py::test_a_merged_send_is_a_step",
         Edit("frontend.lower.merged_sends", "for action in stuttering", "for action in ()"),
     ),
     "local steps cross `explore while`": Fault(
-        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
+        "reduce/test_failed_reductions.py::test_one_reduced_search_decides",
         Skip("reduce.protocol.fusion", "Fusion._may_leave_constraint", "False"),
         Edit("traces.lifting.expand", "if is_within(self._source, state) else", "if True else"),
         Edit("traces.runs.validate", "machine.is_within is None or", "True or"),
@@ -67,21 +67,21 @@ HISTORICAL = {
         ),
     ),
     "the proof of `no deadlock` ignores range errors": Fault(
-        "reduce/test_nonblocking.py::test_the_proof_is_not_used_if_a_range_error_blocks_a_process",
+        "reduce/liveness/test_nonblocking.py::test_the_proof_is_not_used_if_a_range_error_blocks_a_process",
         Edit("reduce.passes", "if needs_no_range_error else", "if False else"),
     ),
     "a stored first node is taken for a reset": Fault(
-        "reduce/test_symmetry.py::test_a_stored_first_node_is_no_reset",
+        "reduce/symmetry/test_symmetry.py::test_a_stored_first_node_is_no_reset",
         Edit("reduce.symmetry.resets", "point not in self._variable.live_at", "True"),
     ),
     "postponed crashes read a renamed local": Fault(
-        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
+        "reduce/test_failed_reductions.py::test_one_reduced_search_decides",
         Edit(
             "reduce.symmetry.local_names", "self._rewrite_reads(system.expanded)", "system.expanded"
         ),
     ),
     "replay ignores a variable that is sometimes dead": Fault(
-        "checker/test_failed_reductions.py::test_one_reduced_search_decides",
+        "reduce/test_failed_reductions.py::test_one_reduced_search_decides",
         Edit("traces.lifting.expand", "[v for v in shown if v.name in forgotten]", "[]"),
     ),
     "a quorum that updates its guard fires once": Fault(
@@ -89,7 +89,7 @@ HISTORICAL = {
         Edit("reduce.protocol.postponement", "not _has_large_updates(network)", "True"),
     ),
     "a synchronous receipt is explained as one in flight": Fault(
-        "traces/test_validate.py::test_a_synchronous_receipt_does_not_explain_a_message_in_flight",
+        "traces/runs/test_validation.py::test_a_synchronous_receipt_does_not_explain_a_message_in_flight",
         Edit(
             "traces.wording.untaken",
             "if not all(is_bound(part, names) for part in receipt.args):",
@@ -136,7 +136,7 @@ FALSE_PROOFS = {
         ),
     ),
     "false proof: an early read overtakes a server's write": Fault(
-        "reduce/test_dependencies.py::test_a_read_does_not_overtake_the_write_of_another_thread_in_its_session",
+        "reduce/steps/test_dependency_monitor.py::test_a_read_does_not_overtake_the_write_of_another_thread_in_its_session",
         Edit("reduce.monitors.dependencies", "early=self.is_sequential and", "early="),
     ),
 }
@@ -144,11 +144,11 @@ FALSE_PROOFS = {
 #: A side condition removed from each of the other reductions.
 SIDE_CONDITIONS = {
     "symmetry: the order of a loop": Fault(
-        "reduce/test_symmetry.py::test_not_symmetric",
+        "reduce/symmetry/test_symmetry.py::test_not_symmetric",
         Edit("reduce.symmetry.detect", "if found is not None:", "if False:"),
     ),
     "slices: removed code cannot fail": Fault(
-        "reduce/test_slice.py::test_left_out",
+        "reduce/state/test_slices.py::test_left_out",
         Edit(
             "reduce.slice",
             "isinstance(st, s.While | s.Assert) or not is_total",
@@ -156,19 +156,19 @@ SIDE_CONDITIONS = {
         ),
     ),
     "loss as delay: no property notices": Fault(
-        "reduce/test_late.py::test_who_notices",
+        "reduce/messages/test_loss_as_delay.py::test_who_notices",
         Edit("reduce.late", "if isinstance(prop, NOTICE):", "if False:"),
     ),
     "safe states: the condition is stable": Fault(
-        "reduce/test_pruning.py::test_a_state_is_not_safe_if_a_loop_leads_back_to_the_violation",
+        "reduce/state/test_unobserved_faults.py::test_a_state_is_not_safe_if_a_loop_leads_back_to_the_violation",
         Edit("reduce.safe_states", "blocks(self._network.writers(*predicates))", "blocks([])"),
     ),
     "abandoned requests: the server only copies the number": Fault(
-        "reduce/test_abandoned_requests.py::test_a_number_that_matters_is_kept",
+        "reduce/messages/test_abandoned_requests.py::test_a_number_that_matters_is_kept",
         Edit("reduce.protocol.echoes", "if flow.objections:", "if False:"),
     ),
     "dead messages: the condition survives crashes": Fault(
-        "reduce/test_protocol.py::test_stale_messages",
+        "reduce/steps/test_protocol_reductions.py::test_stale_messages",
         Edit(
             "reduce.protocol.dead",
             "if step not in ignored)",
@@ -180,7 +180,7 @@ SIDE_CONDITIONS = {
         Edit("reduce.protocol.rejections", "_never_decreases(network, prover, counter)", "True"),
     ),
     "notifications: no violation is undone": Fault(
-        "reduce/test_protocol.py::test_notifications",
+        "reduce/steps/test_protocol_reductions.py::test_notifications",
         Edit(
             "reduce.protocol.notifications",
             "if handler.writes.isdisjoint(network.reads(*of_property(prop))):",
@@ -188,15 +188,15 @@ SIDE_CONDITIONS = {
         ),
     ),
     "partial order: no step disables an independent one": Fault(
-        "reduce/test_partial_order.py::test_a_blocked_step_depends_on_one_that_falsifies_its_guard",
+        "reduce/steps/test_partial_order.py::test_a_blocked_step_depends_on_one_that_falsifies_its_guard",
         Edit("smt.independence", "[disables, *", "[*"),
     ),
     "partial order: a key is finite": Fault(
-        "reduce/test_partial_order.py::test_a_cycle_does_not_postpone_a_stable_violation",
+        "reduce/steps/test_partial_order.py::test_a_cycle_does_not_postpone_a_stable_violation",
         Edit("reduce.partial_order.analysis", "self._relations.list_finite(", "list("),
     ),
     "monitors: a node delivers a message once": Fault(
-        "reduce/test_monitors.py::test_random_events_violate_no_guarantee_without_an_alarm"
+        "guarantees/observers/test_monitors.py::test_random_events_violate_no_guarantee_without_an_alarm"
         "[no_duplication]",
         Edit("reduce.monitors.broadcast", "alarm_if(is_duplicate)", "alarm_if(x.FALSE)"),
     ),
@@ -205,15 +205,15 @@ SIDE_CONDITIONS = {
 #: Side conditions that were chosen without sight of the generator.
 CHOSEN_BLIND = {
     "dead messages: an assertion is an effect": Fault(
-        "reduce/test_protocol.py::test_stale_messages",
+        "reduce/steps/test_protocol_reductions.py::test_stale_messages",
         Edit("reduce.protocol.inert", "return conj(condition, rest)", "return rest"),
     ),
     "local steps: no other step writes what is read": Fault(
-        "reduce/test_movers.py::test_an_action_of_the_node_can_write_just_before_its_process_reads",
+        "reduce/steps/test_movers.py::test_an_action_of_the_node_can_write_just_before_its_process_reads",
         Edit("reduce.protocol.privacy", " | changed_from_outside", ""),
     ),
     "quorums: no surplus vote is collected": Fault(
-        "reduce/test_protocol.py::test_quorum_transitions_are_replayed",
+        "reduce/steps/test_protocol_reductions.py::test_quorum_transitions_are_replayed",
         Edit(
             "reduce.protocol.quorums",
             "return self._is_inductive(below, self._invariant)",
@@ -221,31 +221,31 @@ CHOSEN_BLIND = {
         ),
     ),
     "rounds: a clock never decreases": Fault(
-        "reduce/test_rounds.py::test_it_is_declined_with_a_line",
+        "reduce/steps/test_rounds.py::test_it_is_declined_with_a_line",
         Skip("reduce.rounds.closure", "_Proof._find_lowering_step", "None"),
     ),
     "saturation: the receipt of a fact is no work": Fault(
-        "reduce/test_saturation.py::test_only_a_message_that_is_sent_again_prevents_rest",
+        "reduce/state/test_saturation.py::test_only_a_message_that_is_sent_again_prevents_rest",
         Edit("reduce.saturation.rewrite", "elif reads_facts or", "elif"),
     ),
     "symmetry: no jump leaves a loop": Fault(
-        "reduce/test_symmetry.py::test_not_symmetric",
+        "reduce/symmetry/test_symmetry.py::test_not_symmetric",
         Edit("reduce.symmetry.commute", "if jump is not None:", "if False:"),
     ),
     "dead values: a test precedes the change of control": Fault(
-        "reduce/test_dead.py::test_a_test_of_the_control_sees_its_new_value",
+        "reduce/state/test_dead_values.py::test_a_test_of_the_control_sees_its_new_value",
         Edit("reduce.paths", "if path.end in allowed", "if path.start in allowed"),
     ),
     "slices: a removed action cannot fail": Fault(
-        "reduce/test_slice.py::test_left_out",
+        "reduce/state/test_slices.py::test_left_out",
         Edit("reduce.slice", " or any(map(self._can_fail, statements))", ""),
     ),
     "subsystems: a property concerns one at a time": Fault(
-        "reduce/test_subsystems.py::test_side_conditions",
+        "reduce/state/test_subsystems.py::test_side_conditions",
         Skip("reduce.subsystems.focus", "_Focus._is_separable"),
     ),
     "loss as delay: nothing inspects the channel": Fault(
-        "reduce/test_late.py::test_a_loss_stays_if_a_property_counts_the_messages",
+        "reduce/messages/test_loss_as_delay.py::test_a_loss_stays_if_a_property_counts_the_messages",
         Edit(
             "reduce.late",
             "bags.intersection(system.channels) - noticed",
@@ -253,7 +253,7 @@ CHOSEN_BLIND = {
         ),
     ),
     "Byzantine nodes: a further turn undoes no violation": Fault(
-        "reduce/test_byzantine.py::test_correct_runs_are_left_out_only_if_a_spare_node_can_turn",
+        "reduce/state/test_byzantine_start.py::test_correct_runs_are_left_out_only_if_a_spare_node_can_turn",
         Edit("reduce.byzantine", "self._survives_turn(prop)", "True"),
     ),
     "smaller instances: their verdicts carry over": Fault(
@@ -269,11 +269,11 @@ CHOSEN_BLIND = {
         Edit("frontend.lower.network.capping", "((removal,), stays)", "((removal,),)"),
     ),
     "safe states: no range error follows": Fault(
-        "reduce/test_pruning.py::test_safe_states_hide_no_later_error",
+        "reduce/state/test_unobserved_faults.py::test_safe_states_hide_no_later_error",
         Edit("reduce.safe_states", "and errors.are_impossible()", ""),
     ),
     "monitors: a refused write was not read": Fault(
-        "reduce/test_monitors.py::test_refusing_a_write_that_was_read_rings_the_alarm",
+        "guarantees/observers/test_monitors.py::test_refusing_a_write_that_was_read_rings_the_alarm",
         Edit(
             "reduce.monitors.sessions",
             "code.append(self.alarm_if(has(read(self._exposed), write)))",
@@ -281,7 +281,7 @@ CHOSEN_BLIND = {
         ),
     ),
     "quiescence: a trigger lasts until its goal": Fault(
-        "reduce/test_quiescence.py::test_verdicts_and_lassos",
+        "reduce/liveness/test_quiescence.py::test_verdicts_and_lassos",
         Edit(
             "reduce.quiescence",
             "return is_defined and self._prover.proves_after(before, steps, after)",
@@ -383,8 +383,8 @@ SYMBOLIC = {
         Edit("backends.symbolic.tokens", ' or history.object == "counter"', ""),
     ),
 }
-_DEADLINES = "reduce/test_delay_step.py::test_no_deadline_is_skipped"
-_ENDLESS = "reduce/test_timed_termination.py::test_an_endless_run_prevents_the_proof"
+_DEADLINES = "reduce/steps/test_delay_step.py::test_no_deadline_is_skipped"
+_ENDLESS = "reduce/liveness/test_timed_termination.py::test_an_endless_run_prevents_the_proof"
 DELAYS = {
     "delay step: it passes an expiry": Fault(
         f"{_DEADLINES}[expiry]",
@@ -415,15 +415,15 @@ DELAYS = {
         Edit("reduce.termination", "if expired.changing:", "if False:"),
     ),
     "delay step: it leaves `explore while`": Fault(
-        "reduce/test_delay_step.py::test_other_declarations[constraint]",
+        "reduce/steps/test_delay_step.py::test_other_declarations[constraint]",
         Edit("reduce.delays.step", "self._steadiness.keep(self._system.within)", "x.TRUE"),
     ),
     "delay step: timers run while their node is down": Fault(
-        "reduce/test_delay_step.py::test_a_timer_stands_still_while_its_node_is_down",
+        "reduce/steps/test_delay_step.py::test_a_timer_stands_still_while_its_node_is_down",
         Edit("reduce.delays.steady", "if part.is_running == x.TRUE:", "if True:"),
     ),
 }
-_INSTANTS = "reduce/test_punctual_movers.py::test_only_states_within_an_instant_are_skipped"
+_INSTANTS = "reduce/steps/test_punctual_movers.py::test_only_states_within_an_instant_are_skipped"
 _PUNCTUAL = "reduce.protocol.punctual"
 #: Faults in the movers of punctual threads.
 MERGING = {

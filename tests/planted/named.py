@@ -1,9 +1,10 @@
-"""`python -m bench.planted.named`: plant each fault alone, and run the test that it names.
+"""`python -m tests.planted.named`: plant each fault alone, and run the test that it names.
 
 The tests are collected once. Each then runs in a forked process, so that nothing which was computed with
 one fault, or without any, is cached for the next.
 """
 
+# ruff: noqa: T201
 from __future__ import annotations
 
 import multiprocessing
@@ -18,18 +19,18 @@ from bench import ROOT
 from bench.machine import heading
 from bench.options import page_parser
 from bench.page import put, render_section, table
-from bench.planted.conditions import collect_uncaught
-from bench.planted.edits import Fault
-from bench.planted.faults import FAULTS
-from bench.planted.planting import plant, prepare_forks
 from dsmc.backends.c.toolchain import build, selftest
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.cli.watch.preload import preload
+from tests.planted.conditions import collect_uncaught
+from tests.planted.edits import Fault
+from tests.planted.faults import FAULTS
+from tests.planted.planting import plant, prepare_forks
 
 #: The exit code of a process whose test has failed. A stale fault or a crash gives another one.
 _CAUGHT = 42
 
-_NOTES = """The faults are in `bench/planted/conditions/` and `bench/planted/faults.py`. Each is planted
+_NOTES = """The faults are in `tests/planted/conditions/` and `tests/planted/faults.py`. Each is planted
 alone, and is *caught* if the test that it names then fails. Many of these tests were written with
 knowledge of the fault, and some only notice that a reduction accepts a spec which it should decline. So
 the table shows that a condition cannot be dropped unnoticed. It does not show that no condition is
@@ -115,7 +116,7 @@ def render_results(names: Sequence[str], caught: Sequence[str], method: Sequence
 
 def main() -> None:
     """Plant the faults whose name or test matches the selection, and fail if one is missed."""
-    parser = page_parser("bench.planted.named", "Run the named test of each planted fault.")
+    parser = page_parser("tests.planted.named", "Run the named test of each planted fault.")
     parser.set_defaults(output=ROOT / "out" / "faults.md")
     args = parser.parse_args()
     names = [

@@ -15,9 +15,9 @@ from pathlib import Path
 from types import CodeType, FunctionType
 from unittest import mock
 
-from bench.planted.edits import Edit, Skip, StaleFault
 from dsmc.backends.c import RUNTIME, headers
 from dsmc.backends.c.toolchain import build
+from tests.planted.edits import Edit, Skip, StaleFault
 
 _RUNTIME_PREFIX = "backends.c.runtime."
 #: The headers in these folders are compiled with generated code.

@@ -1,4 +1,4 @@
-"""Runs tests with a planted fault: `pytest -p bench.planted.plugin --plant NAME TEST`.
+"""Runs tests with a planted fault: `pytest -p tests.planted.plugin --plant NAME TEST`.
 
 Only the process of pytest has the fault, so a test that starts another process cannot catch it.
 """
@@ -9,8 +9,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from bench.planted.faults import FAULTS
-from bench.planted.planting import plant
+from tests.planted.faults import FAULTS
+from tests.planted.planting import plant
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:

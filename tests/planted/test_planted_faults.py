@@ -1,22 +1,23 @@
 """The test that each planted fault names fails when the fault is planted."""
 
 import os
+import re
 import subprocess
 import sys
 from collections import defaultdict
 
 import pytest
 
-from bench.planted.edits import Skip, StaleFault
-from bench.planted.faults import FAULTS, RELEASED, SAMPLE
-from bench.planted.planting import edit_source, plant
+from tests.planted.edits import Skip, StaleFault
+from tests.planted.faults import FAULTS, RELEASED, SAMPLE
+from tests.planted.planting import edit_source, plant
 from tests.support.common import ROOT
 
 needs_fork = pytest.mark.skipif(not hasattr(os, "fork"), reason="each fault needs a forked process")
 
 MISNAMED = """
-from bench.planted.faults import FAULTS
-from bench.planted.named import list_caught
+from tests.planted.faults import FAULTS
+from tests.planted.named import list_caught
 right = "loss as delay: nothing inspects the channel"
 unrelated = "symmetry: the order of a loop"
 missing = "symmetry: no jump leaves a loop"
@@ -27,7 +28,7 @@ assert list_caught([right, unrelated, missing]) == [right]
 
 PLANT = """
 import sys
-from bench.planted.named import list_caught
+from tests.planted.named import list_caught
 names = sys.argv[1:]
 missed = set(names).difference(list_caught(names))
 assert not missed, missed
@@ -67,9 +68,16 @@ def test_an_unrelated_or_missing_test_catches_nothing():
 def test_the_benchmark_counts_the_caught_faults(tmp_path):
     page = tmp_path / "page.md"
     run_python(
-        "-m", "bench.planted.named", "--only", "nothing inspects the channel", "--output", page
+        "-m", "tests.planted.named", "--only", "nothing inspects the channel", "--output", page
     )
     assert "The named tests caught 1 of 1 faults" in page.read_text()
+
+
+def test_the_benchmark_counts_what_generated_specs_catch(tmp_path):
+    page = tmp_path / "page.md"
+    selection = ("--only", "a merged send", "--seed", "4", "--specs", "1")
+    run_python("-m", "tests.planted", *selection, "--output", page)
+    assert re.search(r"1 generated specs caught \d of 1 ", page.read_text())
 
 
 def test_no_fault_names_code_or_a_test_that_is_gone():

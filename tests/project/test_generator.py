@@ -7,15 +7,15 @@ from random import Random
 
 import pytest
 
-from bench.planted.edits import Edit, StaleFault
-from bench.planted.faults import FAULTS as PLANTED
-from bench.planted.planting import edit_source, plant
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import program_of
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.faults import FAULTS
 from dsmc.smt.values import Unsupported
+from tests.planted.edits import Edit, StaleFault
+from tests.planted.faults import FAULTS as PLANTED
+from tests.planted.planting import edit_source, plant
 from tests.support.common import ROOT, is_many_profile
 from tests.support.fuzz import __main__ as command
 from tests.support.fuzz.compare import Comparison, Way
@@ -245,7 +245,7 @@ def test_an_unknown_way_is_rejected():
 @pytest.mark.not_in_ci(but=["and", "delay step: timers run while their node is down", "hand"])
 @pytest.mark.parametrize("name", PLANTED)
 def test_planted_faults_match_the_source(name):
-    """After changing such a line, update `bench/planted/faults.py`."""
+    """After changing such a line, update `tests/planted/faults.py`."""
     for edit in PLANTED[name].edits:
         assert edit_source(edit.module, [edit])
 

@@ -18,6 +18,7 @@ PATTERNS = (
     "models/*.md",
     "dsmc/*/README.md",
     "tests/README.md",
+    "tests/planted/*.md",
 )
 PAGES = sorted(path for pattern in PATTERNS for path in ROOT.glob(pattern))
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda path: str(path.relative_to(ROOT)))

@@ -1,6 +1,6 @@
 """Small specs that each need one condition of a proof by a learnt invariant.
 
-bench/planted/conditions/invariants.py removes these conditions, one at a time.
+tests/planted/conditions/invariants.py removes these conditions, one at a time.
 """
 
 import pytest

@@ -4,8 +4,6 @@ import json
 
 import pytest
 
-from bench.planted.edits import Edit
-from bench.planted.planting import plant
 from dsmc import Limits, Options, load
 from dsmc.checker.api import check
 from dsmc.checker.plan.query import Query, Question
@@ -14,6 +12,8 @@ from dsmc.frontend.variants import derive
 from dsmc.reports.attempts import reductions_text
 from dsmc.traces.formats import FORMATS
 from dsmc.traces.scenarios.export import export_scenario, reproduces
+from tests.planted.edits import Edit
+from tests.planted.planting import plant
 from tests.support.common import words
 
 HOUR = 3_600_000

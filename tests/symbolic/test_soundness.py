@@ -5,8 +5,6 @@ from contextlib import closing
 
 import pytest
 
-from bench.planted.edits import Skip
-from bench.planted.planting import plant
 from dsmc import Options, load
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.handles.interface import Question
@@ -31,6 +29,8 @@ from dsmc.search.symbolic.regions import Regions
 from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import AT_LEAST, AT_MOST, DIFFERENT, Constraint, name_unknown
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
+from tests.planted.edits import Skip
+from tests.planted.planting import plant
 from tests.support.generator import load_text
 from tests.support.symbolic.cases import HEAD
 from tests.support.symbolic.compare import compare_engines, compare_handles

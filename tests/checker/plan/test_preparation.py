@@ -29,7 +29,7 @@ from dsmc.smt.workspace import new_workspace
 from tests.support.common import system_of, words
 from tests.support.specs.reductions import SPECS
 
-CASES = Path(__file__).parents[1] / "data" / "planning"
+CASES = Path(__file__).parents[2] / "data" / "planning"
 OPTIONS = Options(engine="python", minimise=False)
 AT_ONCE = replace(OPTIONS, reductions=at_once(Reductions()))
 

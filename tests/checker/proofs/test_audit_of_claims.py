@@ -21,7 +21,7 @@ from dsmc.smt.abstraction import Prover
 from dsmc.smt.workspace import new_workspace
 from tests.support.common import system_of, words
 
-CASES = Path(__file__).parents[1] / "data" / "unencoded"
+CASES = Path(__file__).parents[2] / "data" / "unencoded"
 LONG = 100_000
 STEPS = """spec steps
 var a: 0..3 = 0

@@ -17,7 +17,7 @@ from dsmc.frontend.lower import lower
 from dsmc.frontend.project import Overrides
 from dsmc.reports.commands.check import report_text
 
-DESIGNS = Path(__file__).parents[1] / "data" / "calls"
+DESIGNS = Path(__file__).parents[2] / "data" / "calls"
 OPTIONS = Options(limits=Limits(states=1_000_000), hunt=False, threads=1)
 WAIT = "rpc.call_and_wait(Server, true)"
 

@@ -20,7 +20,7 @@ from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.spec_files import check_verdicts
 
-FOLDER = Path(__file__).parent.parent / "data" / "crash_points"
+FOLDER = Path(__file__).parents[2] / "data" / "crash_points"
 #: For each file, the verdict of its property.
 VERDICTS = {path.stem: "violated" for path in sorted(FOLDER.glob("*.dsm"))}
 VERDICTS["counted_steps"] = "holds"

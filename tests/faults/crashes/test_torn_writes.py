@@ -18,7 +18,7 @@ from tests.support.meaning.sample import open_text
 from tests.support.name_errors import is_corrected
 
 TORN = "restart P at most 1"
-REDO_LOG = Path(__file__).parents[2] / "specs" / "guide" / "redo_log.dsm"
+REDO_LOG = Path(__file__).parents[3] / "specs" / "guide" / "redo_log.dsm"
 ROWS = "map<0..1, 0..2>"
 
 

@@ -117,7 +117,7 @@ def parse_events(kind, history):
 
 
 def list_cases():
-    table = (ROOT / "tests/histories/clauses_of_observers.txt").read_text()
+    table = (ROOT / "tests/guarantees/observers/clauses_of_observers.txt").read_text()
     for row in filter(None, table.splitlines()):
         observer, clause, history = map(str.strip, row.split("|"))
         kind, *arguments = observer.split()

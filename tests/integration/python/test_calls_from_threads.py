@@ -23,7 +23,7 @@ from dsmc.smt.translation import get_context
 from dsmc.smt.workspace import new_workspace
 from tests.support.definitions.driving import decide
 
-ROOT = Path(__file__).parents[2]
+ROOT = Path(__file__).parents[3]
 BALLOTS = """
 spec ballots
 message Ask

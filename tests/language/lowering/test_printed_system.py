@@ -1,6 +1,6 @@
 """What `dsmc lower` prints is a spec in the core of the language, with the same states.
 
-`python -m tests.frontend.test_lowered` writes the texts in `tests/data/lowered/` again.
+`python -m tests.language.lowering.test_printed_system` writes the texts in `tests/data/lowered/` again.
 """
 
 from __future__ import annotations
@@ -109,7 +109,7 @@ def test_golden(name: str) -> None:
     """A change of what is lowered shows in a review."""
     kept = (FOLDER / f"{name}.txt").read_text(encoding="utf-8")
     assert lowered(name) == kept, (
-        "run `python -m tests.frontend.test_lowered`, and look at what changed"
+        "run `python -m tests.language.lowering.test_printed_system`, and look at what changed"
     )
 
 

@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from bench.planted.conditions.lowering import FAULTS
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check_program, program_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.lower import PASSES
 from dsmc.frontend.lower.faults.copies import BACKLOG
 from dsmc.ir.protocol import Fault
+from tests.planted.conditions.lowering import FAULTS
 
 TEXT = Path(__file__).with_name("verdicts_of_passes.txt").read_text(encoding="utf-8")
 SPEC = re.compile(r"spec for_(?P<name>\w+)  # (?P<property>\w+) (?P<verdict>\w+)\n(.+\n)+")

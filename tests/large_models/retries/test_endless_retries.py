@@ -9,7 +9,7 @@ from dsmc.checker.verdicts import find_named_result
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.project import Overrides
 
-DATA = Path(__file__).parents[1] / "data" / "retries"
+DATA = Path(__file__).parents[2] / "data" / "retries"
 
 
 def check_file(path, *constants):

@@ -11,7 +11,7 @@ import pkgutil
 from collections.abc import Iterator
 from types import ModuleType
 
-from bench.planted.edits import Fault
+from tests.planted.edits import Fault
 
 
 def collect_conditions() -> dict[str, Fault]:

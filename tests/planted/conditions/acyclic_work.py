@@ -1,8 +1,8 @@
 """The conditions under which the search at rest shows that every run of work ends."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TESTS = "checker/test_acyclic_work.py::"
+_TESTS = "properties/stuck/test_acyclic_work.py::"
 _CYCLE = f"{_TESTS}test_a_cycle_is_recorded_and_left_to_the_other_methods"
 _HIDDEN = f"{_TESTS}test_no_reduction_hides_a_loop"
 _UNCLAIMED = f"{_TESTS}test_a_reduction_without_the_claim_records_nothing"

@@ -1,12 +1,12 @@
 """The checks of `dsmc/checker/audit`. Each fault switches one off, so that a wrong proof passes it."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_AUDIT = "checker/test_audit.py::"
-_CHECKS = "checker/test_audit_checks.py::"
-_REDUCTIONS = "checker/test_audit_of_reductions.py::"
+_AUDIT = "checker/proofs/test_audit.py::"
+_CHECKS = "checker/proofs/test_audit_checks.py::"
+_REDUCTIONS = "checker/proofs/test_audit_of_reductions.py::"
 _INVARIANTS = "search/test_invariant_soundness.py::"
-_TABLES = "reduce/test_partial_order.py::test_the_audit_finds_wrong_tables"
+_TABLES = "reduce/steps/test_partial_order.py::test_the_audit_finds_wrong_tables"
 
 FAULTS = {
     "audit: random runs are judged": Fault(
@@ -130,7 +130,7 @@ FAULTS = {
         Edit("checker.audit.claims", "return True", "return False"),
     ),
     "audit: trials are steered": Fault(
-        "checker/test_audit_of_claims.py::test_rare_premises_are_met",
+        "checker/proofs/test_audit_of_claims.py::test_rare_premises_are_met",
         Skip("checker.audit.steering", "steer", "None"),
     ),
     "audit: a law is true": Fault(

@@ -1,11 +1,11 @@
 """The rule that a backlog is finite, in both engines, and the series of variants that uses it."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _RULE = "search/test_backlogs.py::test_"
 _STAYS = f"{_RULE}a_real_cycle_stays"
-_RETRIES = "checker/test_endless_retries.py::test_"
-_BLOCKS = "checker/test_queues_at_rest.py::test_a_blocked_queue_gets_no_proof"
+_RETRIES = "large_models/retries/test_endless_retries.py::test_"
+_BLOCKS = "checker/proofs/test_queues_at_rest.py::test_a_blocked_queue_gets_no_proof"
 _QUEUES = "reduce.protocol.blocked_queues"
 _FLOWS = "backends.flows"
 _LOWERING = "frontend.lower.backlogs"
@@ -101,15 +101,15 @@ FAULTS = {
         Edit(_VARIANTS, " - other.ledger.with_run", ""),
     ),
     "approximations: the unordered network needs all observers to exclude range errors": Fault(
-        "checker/test_fifo_as_unordered.py::test_an_observer_that_the_unordered_network_lacks_can_fail[deep]",
+        "checker/proofs/test_fifo_as_unordered.py::test_an_observer_that_the_unordered_network_lacks_can_fail[deep]",
         Edit(_VARIANTS, " and not has_all_observers", " and False"),
     ),
     "approximations: FIFO links keep the observer of a violated guarantee": Fault(
-        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[model]",
+        "checker/proofs/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[model]",
         Edit(_VARIANTS, "violated.intersection(observer.properties)", "()"),
     ),
     "approximations: FIFO links keep the observers for a selected `no_range_error`": Fault(
-        "checker/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[flag]",
+        "checker/proofs/test_fifo_as_unordered.py::test_the_observer_of_a_violated_guarantee_can_fail[flag]",
         Edit(_VARIANTS, "names.append(program.error_name)", "pass"),
     ),
     "queues: the guard of the head is the weakest": Fault(

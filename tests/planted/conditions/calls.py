@@ -1,11 +1,11 @@
 """One fault for each condition of the reductions, abstractions and budget of remote calls."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_REPLIES = "reduce/test_late_replies.py::test_"
+_REPLIES = "reduce/messages/test_late_replies.py::test_"
 _OTHERS = f"{_REPLIES}messages_that_others_use_are_neither_discarded_nor_merged"
-_LOOPS = "checker/test_call_loops.py::test_"
-_BUDGET = "frontend/test_slow_timeouts.py::test_"
+_LOOPS = "components/calls/test_call_loops.py::test_"
+_BUDGET = "components/calls/test_slow_timeouts.py::test_"
 _LATE = "reduce.protocol.late_replies"
 _PRIVATE = "frontend.lower.remote_calls"
 _SLOW = "frontend.lower.slow_calls"
@@ -67,7 +67,7 @@ FAULTS = {
         Skip(_SLOW, "_SlownessTests._is_running", "x.TRUE"),
     ),
     "remote calls: only the runs of `serve` can hold its locks": Fault(
-        "frontend/test_call_waits.py::test_a_blocked_call_does_not_wait_for_an_unrelated_run[stable]",
+        "components/calls/test_call_waits.py::test_a_blocked_call_does_not_wait_for_an_unrelated_run[stable]",
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._are_locks_private", "True"),
     ),
     "remote calls: a timeout behind a failed call is free": Fault(
@@ -79,7 +79,7 @@ FAULTS = {
         Skip("frontend.lower.serve_waits", "_WaitAnalysis._nests_mutexes", "False"),
     ),
     "remote calls: a timeout in a circle is free": Fault(
-        "frontend/test_call_waits.py::test_only_a_circle_frees_a_timeout_without_a_fault[workers]",
+        "components/calls/test_call_waits.py::test_only_a_circle_frees_a_timeout_without_a_fault[workers]",
         Skip(_SLOW, "_SlownessTests._waits_for_circle", "x.FALSE"),
     ),
 }

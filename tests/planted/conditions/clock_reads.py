@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_TESTS = "checker/test_stopped_clocks.py::test_"
+_TESTS = "faults/time/test_stopped_clocks.py::test_"
 _READS = "checker.review.hazards.clock_reads"
 _CLOCKS = "checker.review.hazards.clocks"
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_POINTS = "frontend/test_crash_points.py::test_"
+_POINTS = "faults/crashes/test_crash_points.py::test_"
 _CUTS = "frontend.lower.faults.cuts"
 
 FAULTS = {

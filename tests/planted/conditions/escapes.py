@@ -1,8 +1,8 @@
 """The conditions under which the values of symbolic states have a way out."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TESTS = "checker/test_stuck_regions.py::"
+_TESTS = "properties/stuck/test_wide_ranges.py::"
 _ALONE = f"{_TESTS}test_the_method_alone"
 _IN_C = f"{_TESTS}test_c_proves_only_what_holds"
 _UNITS = "symbolic/test_escapes.py::"

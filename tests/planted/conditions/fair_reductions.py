@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _DYING = "reduce.dying"
 _FOCUS = "reduce.subsystems.focus"
 _TEMPORAL = "reduce.subsystems.temporal"
 
-_MESSAGES = "reduce/test_dead_messages_under_retries.py::test_"
-_SUBSYSTEMS = "reduce/test_temporal_subsystems.py::test_"
+_MESSAGES = "reduce/messages/test_dead_messages_under_retries.py::test_"
+_SUBSYSTEMS = "reduce/liveness/test_temporal_subsystems.py::test_"
 
 FAULTS = {
     "dying messages: a step discards only at a death": Fault(

@@ -1,8 +1,8 @@
 """The conditions of the proof of `never stuck` by fresh messages."""
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_TESTS = "checker/test_fresh_messages.py::"
+_TESTS = "properties/stuck/test_fresh_messages.py::"
 _STUCK = f"{_TESTS}test_a_stuck_design_is_not_proved"
 _HIDDEN = f"{_TESTS}test_a_graph_with_hidden_states_proves_nothing"
 _PHASES = "reduce.saturation.fresh"

@@ -1,10 +1,10 @@
 """The conditions of the modules directly in `dsmc/reduce`: faults, slices, dead values and liveness."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _NEEDED = "reduce/test_needed_conditions.py::"
-_TURNS = "reduce/test_byzantine.py::test_it_is_declined_if_the_time_matters"
-_BLOCKS = "reduce/test_nonblocking.py::test_the_proof_agrees_with_the_search"
+_TURNS = "reduce/state/test_byzantine_start.py::test_it_is_declined_if_the_time_matters"
+_BLOCKS = "reduce/liveness/test_nonblocking.py::test_the_proof_agrees_with_the_search"
 
 FAULTS = {
     "unobserved faults: no property is about steps": Fault(
@@ -76,7 +76,7 @@ FAULTS = {
         Skip("reduce.unobserved", "_Crash._crashes_before_any_effect"),
     ),
     "postponed faults: nothing else stops a node": Fault(
-        "reduce/test_pruning.py::test_crashes_are_not_postponed_if_a_node_can_start_byzantine",
+        "reduce/state/test_unobserved_faults.py::test_crashes_are_not_postponed_if_a_node_can_start_byzantine",
         Skip("reduce.unobserved", "_Crash._is_only_way_down"),
     ),
     "postponed faults: a loss stays enabled": Fault(
@@ -84,7 +84,7 @@ FAULTS = {
         Edit("reduce.postponed", "not inputs.isdisjoint(ever_written)", "False"),
     ),
     "postponed faults: a message can stay in flight": Fault(
-        "reduce/test_pruning.py::test_which_faults_are_unobserved[11]",
+        "reduce/state/test_unobserved_faults.py::test_which_faults_are_unobserved[11]",
         Skip("reduce.postponed", "_can_stay_in_flight"),
     ),
     "postponed faults: a delivery is certain": Fault(
@@ -95,7 +95,7 @@ FAULTS = {
         Edit("reduce.late", "all(total(e, self._functions) for e in head_of(action))", "True"),
     ),
     "loss as delay: the channel is unordered": Fault(
-        "reduce/test_late.py::test_in_a_queue_a_message_is_in_the_way",
+        "reduce/messages/test_loss_as_delay.py::test_in_a_queue_a_message_is_in_the_way",
         Skip("reduce.late", "Unnoticed.is_loss"),
     ),
     "loss as delay: nothing reads the budget": Fault(
@@ -178,7 +178,7 @@ FAULTS = {
         f"{_NEEDED}test_slices[guard]", Edit("reduce.slice", "variables_in(head_of(action)) | ", "")
     ),
     "slices: the solver excludes a range error": Fault(
-        "reduce/test_slice.py::test_a_counter_goes_if_its_guards_exclude_a_range_error",
+        "reduce/state/test_slices.py::test_a_counter_goes_if_its_guards_exclude_a_range_error",
         Edit("reduce.slice", "safe if is_safe else unsafe", "safe"),
     ),
     "slices: no formula has `next`": Fault(
@@ -210,7 +210,7 @@ FAULTS = {
         f"{_NEEDED}test_dead_values[one entry]", Skip("reduce.paths", "Flow._covers_data")
     ),
     "dead values: a key denotes the tracked node": Fault(
-        "reduce/test_dead.py::test_overwriting_the_entry_of_another_node_keeps_a_value_alive",
+        "reduce/state/test_dead_values.py::test_overwriting_the_entry_of_another_node_keeps_a_value_alive",
         Skip("reduce.paths", "_split_by_key", "paths, set()"),
     ),
     "dead values: no default names a node": Fault(
@@ -308,7 +308,7 @@ FAULTS = {
         Edit("reduce.liveness", "(*system.properties, *observations)", "()"),
     ),
     "liveness: no dead message blocks a queue": Fault(
-        "reduce/test_liveness_reductions.py::test_a_message_that_blocks_its_queue_stays",
+        "reduce/liveness/test_liveness_reductions.py::test_a_message_that_blocks_its_queue_stays",
         Edit("reduce.liveness", "(*source.properties, no_deadlock)", "source.properties"),
     ),
     "liveness: dead messages satisfy no fairness constraint": Fault(
@@ -324,7 +324,7 @@ FAULTS = {
         Skip("reduce.liveness", "_has_unfair_dequeue", "False"),
     ),
     "symmetry: no default names a node": Fault(
-        "reduce/test_symmetry.py::test_not_symmetric[var x: S]",
+        "reduce/symmetry/test_symmetry.py::test_not_symmetric[var x: S]",
         Skip("reduce.first", "never_given", "False"),
     ),
 }

@@ -1,6 +1,6 @@
 """The proofs by a learnt invariant. `INVARIANTS` in faults.py covers their other conditions."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _LEARNT = "search/test_invariants.py::test_"
 _SOUNDNESS = "search/test_invariant_soundness.py::test_"

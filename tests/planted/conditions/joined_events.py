@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TEST = "frontend/test_joined_events.py::test_"
+_TEST = "components/stores/test_joined_events.py::test_"
 _VERDICTS = f"{_TEST}verdicts"
 _REJECTIONS = f"{_TEST}the_client_cannot_act_in_the_step_of_the_store"
 _CHECKER = "frontend.typecheck.joined_events"

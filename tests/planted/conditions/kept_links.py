@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
 _LINKS = "frontend.lower.faults.kept_links"
-_TESTS = "frontend/test_kept_links.py"
+_TESTS = "faults/partitions/test_kept_links.py"
 
 FAULTS = {
     "kept links: only the first request": Fault(
@@ -14,7 +14,8 @@ FAULTS = {
         Edit(_LINKS, "assign(self._asked, asked,", "assign(self._asked, servers,"),
     ),
     "kept links: only if no receiver is reachable": Fault(
-        "frontend/test_contacts.py::test_a_client_that_needs_both_replicas_is_unavailable[a variable]",
+        "faults/partitions/test_reachable_servers.py"
+        "::test_a_client_that_needs_both_replicas_is_unavailable[a variable]",
         Edit(_LINKS, "x.negation(reaches_one)", "x.TRUE"),
     ),
     "kept links: only the outermost operation": Fault(

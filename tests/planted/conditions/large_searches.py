@@ -1,14 +1,14 @@
 """The parts of the search and its storage in C that only large state spaces reach."""
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_TEST = "backends/test_large_searches.py::test_"
+_TEST = "backends/runtime/test_large_searches.py::test_"
 _GROWTH = f"{_TEST}a_growing_table_keeps_each_state_once"
 _KEYS = f"{_TEST}states_of_several_words_have_their_own_keys"
 _WORKERS = f"{_TEST}the_states_of_every_worker_are_collected"
 _RESUME = f"{_TEST}a_search_resumes_with_other_workers"
 _POSTPONED = f"{_TEST}boxes_with_postponed_leaves_have_their_own_keys[narrow-partly cached]"
-_RACE = "backends/test_interleavings.py::test_interleaving"
+_RACE = "backends/runtime/test_interleavings.py::test_interleaving"
 
 _SEARCH = "backends.c.runtime.search"
 _STORAGE = "backends.c.runtime.storage"

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TEST = "frontend/test_verdicts_of_passes.py::test_verdict"
+_TEST = "language/lowering/test_verdicts_of_passes.py::test_verdict"
 
 #: Each name begins with that of a pass. The modules are relative to `dsmc.frontend.lower`.
 _EDITS: dict[str, Edit | Skip] = {

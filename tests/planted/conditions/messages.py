@@ -1,17 +1,17 @@
 """One fault for each condition of the reductions of messages, in `dsmc.reduce.protocol`."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_SMALL = "reduce/test_message_conditions.py::test_the_behaviours_are_kept"
-_PROTOCOL = "reduce/test_protocol.py"
-_TALLIES = "reduce/test_tallies.py"
-_COMPETITOR = "reduce/test_replies.py::test_a_reply_with_a_competitor_waits"
-_NUMBERS = "reduce/test_abandoned_requests.py::test_a_number_that_matters_is_kept"
-_DIRECT = "reduce/test_message_conditions.py::test_"
+_SMALL = "reduce/messages/test_message_conditions.py::test_the_behaviours_are_kept"
+_PROTOCOL = "reduce/steps/test_protocol_reductions.py"
+_TALLIES = "reduce/steps/test_tallies.py"
+_COMPETITOR = "reduce/steps/test_immediate_replies.py::test_a_reply_with_a_competitor_waits"
+_NUMBERS = "reduce/messages/test_abandoned_requests.py::test_a_number_that_matters_is_kept"
+_DIRECT = "reduce/messages/test_message_conditions.py::test_"
 _ALTERED = f"{_DIRECT}an_altered_system_keeps_its_behaviours"
 _UNREAD = f"{_DIRECT}a_collection_is_dropped_only_if_nothing_can_tell"
-_ABANDONED = "reduce/test_abandoned_requests.py::test_"
-_LEFT = "reduce/test_leftovers.py::test_"
+_ABANDONED = "reduce/messages/test_abandoned_requests.py::test_"
+_LEFT = "reduce/messages/test_dead_by_absence.py::test_"
 _DEAD_UNLOCK = f"{_LEFT}an_unlock_is_dead_once_no_lock_can_come"
 _LIVE_UNLOCK = f"{_LEFT}an_unlock_that_may_matter_stays"
 _USED_VALUE = f"{_LEFT}a_value_that_may_be_used_stays"
@@ -329,11 +329,11 @@ FAULTS = {
         Edit("reduce.protocol.rewrite", "isinstance(prop, _PRESERVED)", "True"),
     ),
     "combined reductions: a moved step may be sorted by round": Fault(
-        "reduce/test_rounds.py::test_a_merged_step_is_not_sorted",
+        "reduce/steps/test_rounds.py::test_a_merged_step_is_not_sorted",
         Skip("reduce.protocol.rewrite", "Rewriter._list_unsorted_actions", "set()"),
     ),
     "combined reductions: any dead value may be reset": Fault(
-        "reduce/test_decisions.py::test_a_decision_that_no_step_reads_is_not_reset",
+        "reduce/messages/test_repeated_decisions.py::test_a_decision_that_no_step_reads_is_not_reset",
         Skip("reduce.protocol.rewrite", "Rewriter.kept", "frozenset()"),
     ),
 }

@@ -1,12 +1,12 @@
 """The parts of symmetry, stubborn sets and symbolic states in C that only large searches reach."""
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_HEADERS = "backends/test_model_headers.py::test_"
+_HEADERS = "backends/generated_code/test_model_headers.py::test_"
 _ARENA = f"{_HEADERS}symmetry[ties_free_boxes_only_within_a_chunk]"
 _CACHE = f"{_HEADERS}symmetry[collisions_in_the_cache_change_no_ranking]"
 _WIDE_SETS = f"{_HEADERS}stubborn_sets_of_several_words_are_those_of_python"
-_FORMS = "backends/test_symmetry_c.py::test_faster_code_keeps_the_forms_of_format3"
+_FORMS = "reduce/symmetry/test_symmetry_c.py::test_faster_code_keeps_the_forms_of_format3"
 _CAPACITIES = "symbolic/test_capacities.py::test_"
 
 _MODEL = "backends.c.runtime.model"
@@ -14,7 +14,7 @@ _SYMBOLIC = "backends.c.runtime.symbolic"
 
 FAULTS = {
     "picks in C: a requirement keeps the earlier conditions of its pick": Fault(
-        "backends/test_picks.py::test_a_filtered_pick_has_the_same_successors[two]",
+        "backends/generated_code/test_picks.py::test_a_filtered_pick_has_the_same_successors[two]",
         Edit("backends.c.codegen.picks", "previous.where, statement", "statement"),
     ),
     "symmetry in C: ties have few orders": Fault(

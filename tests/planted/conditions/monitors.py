@@ -1,11 +1,12 @@
 """The monitors that replace the observers of guarantees."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_NOTICED = "reduce/test_monitor_checks.py::test_the_violation_is_noticed"
-_TEST = "reduce/test_monitor_checks.py::test_"
+_NOTICED = "guarantees/observers/test_monitor_checks.py::test_the_violation_is_noticed"
+_TEST = "guarantees/observers/test_monitor_checks.py::test_"
 _SEQUENTIAL = (
-    "reduce/test_monitor_checks.py::test_a_session_without_a_thread_of_its_own_is_not_sequential"
+    "guarantees/observers/test_monitor_checks.py"
+    "::test_a_session_without_a_thread_of_its_own_is_not_sequential"
 )
 
 _BROADCAST = "reduce.monitors.broadcast"
@@ -19,10 +20,12 @@ _REWRITE = "reduce.monitors.rewrite"
 _SAGAS = "reduce.monitors.sagas"
 _SESSIONS = "reduce.monitors.sessions"
 _TRANSACTIONS = "reduce.monitors.transactions"
-_STRICTER = "checker/test_stricter_forms.py::test_only_a_broken_design_gets_a_line_that_exposes_it"
-_OF_EFFECTS = "histories/test_effect_monitor.py::test_"
+_STRICTER = (
+    "guarantees/test_stricter_forms.py::test_only_a_broken_design_gets_a_line_that_exposes_it"
+)
+_OF_EFFECTS = "guarantees/transactions/test_effect_monitor.py::test_"
 _EXACT = f"{_OF_EFFECTS}the_alarm_rings_exactly_for_a_violation"
-_OF_OUTCOMES = "histories/test_outcome_monitors.py::test_"
+_OF_OUTCOMES = "guarantees/transactions/test_outcome_monitors.py::test_"
 
 FAULTS = {
     "monitors: every run has outcomes": Fault(

@@ -1,13 +1,13 @@
 """The search in C, its checkpoints, and its partition among the workers of a cluster."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _NATIVE = "search/test_native.py::test_"
 _LOOP = "search/test_loop.py::test_"
 _PAUSES = "search/test_lookahead.py::test_"
 _PARTITIONS = "search/test_partitions.py::test_"
-_RESUMED = "backends/test_checkpoint.py::test_"
-_OMITTED = "backends/test_unused_variables.py::test_"
+_RESUMED = "checker/saved_work/test_search_checkpoints.py::test_"
+_OMITTED = "backends/generated_code/test_unused_variables.py::test_"
 
 _UNUSED = "backends.c.codegen.unused"
 _SPACE = "search.native.space"

@@ -1,8 +1,8 @@
 """The observers of guarantees, and the checkers that they call. Each fault lets a violation pass."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TEST = "histories/test_clauses_of_observers.py::test_only_the_last_event_violates"
+_TEST = "guarantees/observers/test_clauses_of_observers.py::test_only_the_last_event_violates"
 
 _ANOMALIES = "histories.isolation.anomalies"
 _ATTRIBUTION = "histories.observing.attribution"
@@ -303,22 +303,25 @@ _EDITS: dict[str, Edit | Skip] = {
 
 FAULTS = {f"observers, {case}": Fault(f"{_TEST}[{case}]", edit) for case, edit in _EDITS.items()}
 FAULTS["observers, refinement: an abstract step fits"] = Fault(
-    "checker/test_refinement.py::test_a_crash_that_only_the_mapping_sees",
+    "properties/refinement/test_refinement.py::test_a_crash_that_only_the_mapping_sees",
     Edit("backends.tracking", "frozenset(reached) or VIOLATED", "frozenset(reached) or states"),
 )
 FAULTS["observers, refinement: too many states prove nothing"] = Fault(
-    "checker/test_refinement.py::test_too_many_hidden_states_give_unknown",
+    "properties/refinement/test_refinement.py::test_too_many_hidden_states_give_unknown",
     Edit("backends.tracking", "return UNDECIDED", "return states"),
 )
 FAULTS["observers, rows: a doubt at rest proves nothing"] = Fault(
-    "checker/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_unknown",
+    "guarantees/transactions/test_acid_outcomes.py::test_rows_that_the_observer_cannot_judge_are_unknown",
     Edit("histories.observing.effects", "return UNDECIDED", "return state"),
 )
 
 _COMPLETENESS = "histories.observing.completeness"
-_READINESS = "histories/test_recording.py::test_readiness_follows_its_definition"
-_MIRRORS = "checker/test_mirrors.py"
-_LAG = "histories/test_recording.py::test_a_mirror_may_only_lag"
+_READINESS = (
+    "guarantees/transactions/test_ready_unknown_and_late_events.py"
+    "::test_readiness_follows_its_definition"
+)
+_MIRRORS = "guarantees/transactions/test_mirrors.py"
+_LAG = "guarantees/transactions/test_ready_unknown_and_late_events.py::test_a_mirror_may_only_lag"
 FAULTS |= {
     "observers, ready: a commit needs it": Fault(
         _READINESS, Skip(_COMPLETENESS, "Readiness._may_commit", "True")
@@ -327,11 +330,12 @@ FAULTS |= {
         _READINESS, Edit(_COMPLETENESS, "promised=promised", "promised=frozenset()")
     ),
     "observers, ready: a write that is read counts": Fault(
-        "histories/test_recording.py::test_an_overwritten_half_counts_if_it_was_read",
+        "guarantees/transactions/test_ready_unknown_and_late_events.py"
+        "::test_an_overwritten_half_counts_if_it_was_read",
         Skip(_COMPLETENESS, "_read", "state"),
     ),
     "observers, late events: a late write is aborted": Fault(
-        "histories/test_recording.py::test_a_late_write_never_counts",
+        "guarantees/transactions/test_ready_unknown_and_late_events.py::test_a_late_write_never_counts",
         Skip("histories.observing.transacting", "TransactionRecorder._write_late", "log"),
     ),
     "observers, mirrors: each keeps what it has shown": Fault(
@@ -354,19 +358,19 @@ FAULTS |= {
         Edit("frontend.mirrors", "program.within != x.TRUE", "False"),
     ),
     "observers, sagas: a saga that has begun must end": Fault(
-        "checker/test_saga_begin.py::test_the_definition[at rest]",
+        "guarantees/sagas/test_saga_begin.py::test_the_definition[at rest]",
         Edit(_SAGAS, "if saga.is_underway:", "if False:"),
     ),
     "observers, sagas: a saga does not begin after its end": Fault(
-        "checker/test_saga_begin.py::test_the_definition[repeated after the end]",
+        "guarantees/sagas/test_saga_begin.py::test_the_definition[repeated after the end]",
         Edit(_SAGAS, "is_underway=not saga.has_ended", "is_underway=True"),
     ),
     "observers, sagas: `begin` forbids a stuck loop": Fault(
-        "checker/test_saga_begin.py::test_the_definition[in a loop]",
+        "guarantees/sagas/test_saga_begin.py::test_the_definition[in a loop]",
         Edit("frontend.guarantees", " or find_history(program, promise).is_saga", ""),
     ),
     "observers, sagas: a monitor knows what has begun": Fault(
-        "checker/test_saga_begin.py::test_the_monitors_agree[at rest]",
+        "guarantees/sagas/test_saga_begin.py::test_the_monitors_agree[at rest]",
         Skip("reduce.monitors.sagas", "_Ending.begin", "()"),
     ),
     "observers, mirrors: the owner decides": Fault(

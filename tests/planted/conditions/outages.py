@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault
+from tests.planted.edits import Edit, Fault
 
-_TEST = "frontend/test_joint_outages.py::test_"
+_TEST = "faults/crashes/test_joint_outages.py::test_"
 
 FAULTS = {
     "torn writes: the hunt with one survivor proves": Fault(
-        "checker/test_torn_hunt.py::test_the_hunt_changes_no_verdict",
+        "checker/plan/test_torn_hunt.py::test_the_hunt_changes_no_verdict",
         Edit(
             "checker.plan.variants.torn",
             "VariantRelation.UNDER_APPROXIMATION",

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _DELIVERY = "histories.observing.delivery"
 _SAGAS = "histories.observing.sagas"
-_POOLS = "frontend/test_pools.py::test_a_role_is_one_receiver"
-_OUTCOMES = "frontend/test_saga_outcomes.py::test_observers_and_monitors_follow_the_definition"
+_POOLS = "guarantees/broadcast/test_competing_consumers.py::test_a_role_is_one_receiver"
+_OUTCOMES = (
+    "guarantees/sagas/test_saga_outcomes.py::test_observers_and_monitors_follow_the_definition"
+)
 
 FAULTS = {
     "pools: one correct worker keeps the duty": Fault(
         _POOLS, Edit(_DELIVERY, "has_crashed = all(", "has_crashed = any(")
     ),
     "pools: the monitor shares deliveries": Fault(
-        "histories/test_definitions_of_events.py::test_observers_and_monitors_follow_the_definitions[pool]",
+        "guarantees/test_definitions_of_events.py::test_observers_and_monitors_follow_the_definitions[pool]",
         Skip("reduce.monitors.broadcast", "BroadcastMonitor._for_receiver", "record(node)"),
     ),
     "saga outcomes: a failure leaves no step": Fault(

@@ -1,10 +1,10 @@
 """Sorting steps by round, and forgetting what finished rounds leave behind."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_VERDICT = "reduce/test_round_conditions.py::test_no_verdict_is_lost"
-_OBSTACLE = "reduce/test_round_conditions.py::test_the_obstacle_is_found"
-_TEST = "reduce/test_round_conditions.py::test_"
+_VERDICT = "reduce/steps/test_round_conditions.py::test_no_verdict_is_lost"
+_OBSTACLE = "reduce/steps/test_round_conditions.py::test_the_obstacle_is_found"
+_TEST = "reduce/steps/test_round_conditions.py::test_"
 
 _BLANKS = "reduce.rounds.blanks"
 _CLOSURE = "reduce.rounds.closure"
@@ -46,7 +46,7 @@ FAULTS = {
         Skip(_SHARING, "Sharing._is_independent_network_fault", "not step.locals"),
     ),
     "rounds: nodes share no variable": Fault(
-        "reduce/test_rounds.py::test_it_is_declined_with_a_line[several nodes use top]",
+        "reduce/steps/test_rounds.py::test_it_is_declined_with_a_line[several nodes use top]",
         Skip(_SHARING, "Sharing._list_shared", "set()"),
     ),
     "rounds: only guards read a shared variable": Fault(

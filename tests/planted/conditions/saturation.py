@@ -1,9 +1,9 @@
 """Saturation, which over-approximates messages and recorded answers by facts."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_REMAINS = "reduce/test_saturation_conditions.py::test_the_violation_remains"
-_TEST = "reduce/test_saturation_conditions.py::test_"
+_REMAINS = "reduce/state/test_saturation_conditions.py::test_the_violation_remains"
+_TEST = "reduce/state/test_saturation_conditions.py::test_"
 
 _BUSY = "reduce.saturation.busy"
 _CHANNELS = "reduce.saturation.channels"

@@ -1,6 +1,6 @@
 """The conditions under which a search issues a certificate, or a proof of a temporal property."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _LOOP = "search/test_loop.py::"
 _SHORTCUTS = "search/test_shortcuts.py::"

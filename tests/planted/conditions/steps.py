@@ -1,16 +1,16 @@
 """The reductions that merge, reorder or skip steps, and the rewritings that restore symmetry."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _NEAR_MISS = "reduce/test_near_misses.py::test_"
-_VIOLATION = "reduce/test_movers.py::test_a_violation_remains"
-_INSTANTS = "reduce/test_punctual_movers.py::test_only_states_within_an_instant_are_skipped"
-_STALE = "reduce/test_stale_messages.py::test_stale_answers"
-_ANNOUNCEMENTS = "reduce/test_decisions.py::test_announcements"
-_INDIRECT = "reduce/test_partial_order.py::test_indirect_ways_to_decide_a_property"
-_DEADLINES = "reduce/test_delay_step.py::test_no_deadline_is_skipped"
-_REFUSALS = "reduce/test_delay_step.py::test_each_refusal_has_its_line"
-_LOOPS = "reduce/test_commuting_loops.py::test_"
+_VIOLATION = "reduce/steps/test_movers.py::test_a_violation_remains"
+_INSTANTS = "reduce/steps/test_punctual_movers.py::test_only_states_within_an_instant_are_skipped"
+_STALE = "reduce/messages/test_stale_messages.py::test_stale_answers"
+_ANNOUNCEMENTS = "reduce/messages/test_repeated_decisions.py::test_announcements"
+_INDIRECT = "reduce/steps/test_partial_order.py::test_indirect_ways_to_decide_a_property"
+_DEADLINES = "reduce/steps/test_delay_step.py::test_no_deadline_is_skipped"
+_REFUSALS = "reduce/steps/test_delay_step.py::test_each_refusal_has_its_line"
+_LOOPS = "reduce/symmetry/test_commuting_loops.py::test_"
 _ORDERED_FLAGS = f"{_LOOPS}any_other_use_of_a_flag_depends_on_the_order"
 _ORDERED_EVENTS = f"{_LOOPS}other_events_depend_on_the_order"
 
@@ -58,7 +58,7 @@ FAULTS = {
         f"{_NEAR_MISS}movers[alternatives]", Skip(_LOCAL, "is_forced")
     ),
     "movers: a reply has no competitor": Fault(
-        "reduce/test_replies.py::test_a_reply_with_a_competitor_waits[two replies]",
+        "reduce/steps/test_immediate_replies.py::test_a_reply_with_a_competitor_waits[two replies]",
         Edit(_LOCAL, "calls.find_requests(point) is not None", "steps[0].route"),
     ),
     "movers: sends commute": Fault(
@@ -86,7 +86,7 @@ FAULTS = {
         Skip("reduce.protocol.fusion", "Fusion._is_right_mover"),
     ),
     "movers: each client records its own operations": Fault(
-        "reduce/test_movers.py::test_operations_keep_their_place_if_a_server_records_events",
+        "reduce/steps/test_movers.py::test_operations_keep_their_place_if_a_server_records_events",
         Skip("reduce.protocol.operations", "_has_plain_histories"),
     ),
     "movers: no property names a step": Fault(
@@ -98,11 +98,11 @@ FAULTS = {
         Skip("reduce.protocol.operations", "_prevents_moving", "False"),
     ),
     "movers: all nodes share the tick": Fault(
-        "reduce/test_punctual_movers.py::test_no_steps_are_merged_if_each_clock_has_its_own_tick",
+        "reduce/steps/test_punctual_movers.py::test_no_steps_are_merged_if_each_clock_has_its_own_tick",
         Skip(_PUNCTUAL, "_has_common_tick"),
     ),
     "movers: one thread makes the calls": Fault(
-        "reduce/test_punctual_movers.py::test_a_call_joins_a_transaction_only_if_no_other_thread_calls",
+        "reduce/steps/test_punctual_movers.py::test_a_call_joins_a_transaction_only_if_no_other_thread_calls",
         Skip(_PUNCTUAL, "_PunctualProcess._is_only_caller"),
     ),
     "detours: no step has a range error": Fault(
@@ -142,7 +142,7 @@ FAULTS = {
         Skip(_QUORUMS, "Transitions._does_every_vote_count"),
     ),
     "quorum transitions: a minimal quorum is enough": Fault(
-        "reduce/test_protocol.py::test_quorum_transitions_are_replayed[more than needed]",
+        "reduce/steps/test_protocol_reductions.py::test_quorum_transitions_are_replayed[more than needed]",
         Skip(_QUORUMS, "Transitions._is_minimal_quorum_enough"),
     ),
     "quorum transitions: no firing hides a deadlock": Fault(
@@ -150,7 +150,7 @@ FAULTS = {
         Skip(_QUORUMS, "Transitions._may_hide_deadlock", "False"),
     ),
     "partial order: all transitions commute": Fault(
-        "reduce/test_partial_order.py::test_steps_that_write_one_variable_may_commute",
+        "reduce/steps/test_partial_order.py::test_steps_that_write_one_variable_may_commute",
         Skip(_TABLES, "_Analysis._find_conflicts", "0"),
     ),
     "partial order: a false condition stays false": Fault(
@@ -280,7 +280,7 @@ FAULTS = {
         Edit(_ACCESSES, "name in shape for", "False for"),
     ),
     "symmetry: no observer holds a name": Fault(
-        "reduce/test_symmetry.py::test_lowering_keeps_symmetry[primary]",
+        "reduce/symmetry/test_symmetry.py::test_lowering_keeps_symmetry[primary]",
         Skip("reduce.symmetry.observed", "find_observed", "frozenset()"),
     ),
     "delay step: nothing drifts": Fault(f"{_REFUSALS}[drift]", Skip(_DELAY, "_find_drift", "None")),
@@ -294,7 +294,7 @@ FAULTS = {
         f"{_DEADLINES}[product]", Skip(_STEADY, "Steadiness._keep_counter", "x.TRUE")
     ),
     "delay step: a comparison with `none` is constant": Fault(
-        "reduce/test_delay_step.py::test_a_stopped_timer_is_compared_with_an_option_that_changes",
+        "reduce/steps/test_delay_step.py::test_a_stopped_timer_is_compared_with_an_option_that_changes",
         Edit(_STEADY, "self.keep(right_is_some), ", ""),
     ),
     "delay step: one term stays the minimum": Fault(
@@ -316,7 +316,7 @@ FAULTS = {
         Edit(_DELAY, "case s.Assert(x.Lit()):", "case s.Assert(x.Lit()) | s.Require():"),
     ),
     "simplification: no local changes": Fault(
-        "frontend/test_saved_values.py::test_a_saved_local_does_not_hide_that_a_deadline_blocks",
+        "language/lowering/test_saved_values.py::test_a_saved_local_does_not_hide_that_a_deadline_blocks",
         Edit("ir.simplify", "value.name not in mutable", "True"),
     ),
 }

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_STRICT = "cli/test_strict.py::test_"
-_GOALS = "checker/test_missed_goals.py::test_"
-_CACHED = "cli/test_cached_suite.py::test_"
-_SHARED = "checker/test_shared_readings.py::test_"
+_STRICT = "results/warnings/test_strict_checks.py::test_"
+_GOALS = "properties/test_missed_goals.py::test_"
+_CACHED = "integration/ci/test_cached_suite.py::test_"
+_SHARED = "guarantees/test_shared_readings.py::test_"
 
 FAULTS = {
     "strict: one accepted excuse accepts all": Fault(
@@ -67,7 +67,7 @@ FAULTS = {
         ),
     ),
     "strict: a handler of any role receives a message": Fault(
-        "checker/test_unreceived_messages.py::test_the_handler_of_another_role_does_not_count",
+        "language/messages/test_unreceived_messages.py::test_the_handler_of_another_role_does_not_count",
         Edit(
             "checker.coverage.unreceived", "by_role[role] if role else by_any_role", "by_any_role"
         ),

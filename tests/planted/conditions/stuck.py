@@ -1,17 +1,17 @@
 """The conditions under which a state is, or is not, reported as stuck."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
-_TESTS = "checker/test_never_stuck.py::"
+_TESTS = "properties/stuck/test_never_stuck.py::"
 _DEFINITION = f"{_TESTS}test_the_definition"
 _REDUCED = f"{_TESTS}test_with_reductions"
-_SUBSYSTEMS = "checker/test_stuck_subsystems.py::"
+_SUBSYSTEMS = "properties/stuck/test_subsystems.py::"
 _ABSTRACTION = "checker.strategies.stuck.abstraction"
 _METHODS = "checker.strategies.stuck.methods"
 _GRAPH = "checker.strategies.stuck.state_graph"
 _MONITORED = "checker.strategies.stuck.monitored"
 _MERGING = "reduce.protocol.stuck"
-_MERGING_TESTS = "checker/test_stuck_merging.py::"
+_MERGING_TESTS = "properties/stuck/test_merged_steps.py::"
 _SAME_WAYS_OUT = f"{_MERGING_TESTS}test_the_graphs_have_the_same_ways_out"
 
 FAULTS = {
@@ -50,7 +50,7 @@ FAULTS = {
         f"{_DEFINITION}[loop at the bound]", Edit(_GRAPH, "if shown.has_hopeless_node", "if False")
     ),
     "stuck: a condition settles within the bound": Fault(
-        "checker/test_stuck_reading.py::test_leaving_the_bound_does_not_settle_a_condition",
+        "properties/stuck/test_properties_at_rest.py::test_leaving_the_bound_does_not_settle_a_condition",
         Edit(_GRAPH, "if must_settle and", "if False and"),
     ),
     "stuck: a subsystem keeps its part true": Fault(
@@ -66,15 +66,15 @@ FAULTS = {
         Edit(_METHODS, "if method.needs(Condition.COMPLETE_GRAPH):", "if method.is_general:"),
     ),
     "stuck: a monitor in a graph makes no choices": Fault(
-        "checker/test_stuck_monitors.py::test_other_monitors_are_declined",
+        "properties/stuck/test_monitors.py::test_other_monitors_are_declined",
         Edit(_MONITORED, "observer.history.object not in _DETERMINISTIC", "False"),
     ),
     "stuck: a monitor in a graph notices a missing delivery": Fault(
-        "checker/test_stuck_monitors.py::test_monitors_hide_no_stuck_state",
+        "properties/stuck/test_monitors.py::test_monitors_hide_no_stuck_state",
         Skip("reduce.monitors.broadcast", "BroadcastMonitor.is_unfinished", "x.FALSE"),
     ),
     "stuck: a passenger's condition has to stay true": Fault(
-        "checker/test_stuck_passengers.py::test_a_passenger_gets_the_verdict_that_it_gets_alone",
+        "properties/stuck/test_shared_graph.py::test_a_passenger_gets_the_verdict_that_it_gets_alone",
         Skip("checker.strategies.stuck.driver", "StuckAnswer.always_settles", "bool(self.proof)"),
     ),
     "stuck: loops keep their order": Fault(

@@ -1,6 +1,6 @@
 """The symbolic search, in Python and in C. `faults.py` has more on subsumption and on states at rest."""
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _TEST = "symbolic/test_soundness.py::test_"
 _IN_PYTHON = f"{_TEST}python_agrees_with_the_reference"

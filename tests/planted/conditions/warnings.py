@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from bench.planted.edits import Edit, Fault, Skip
+from tests.planted.edits import Edit, Fault, Skip
 
 _PATHS = "ir/test_flow.py::test_the_paths_are_those_of_the_executions"
-_RACE = "frontend/test_isolation_pitfalls.py::test_each_spelling_of_a_race_gets_the_warning"
-_SPELLINGS = "frontend/test_pitfall_spellings.py::test_"
-_EXAMPLE = "frontend/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
-_DOUBTS = "checker/test_doubts.py::test_"
-_COUNTS = "frontend/test_run_counts.py::test_"
-_REPEATS = "frontend/test_repeated_votes.py::test_"
+_RACE = (
+    "components/databases/test_isolation_pitfalls.py::test_each_spelling_of_a_race_gets_the_warning"
+)
+_SPELLINGS = "results/warnings/test_pitfall_spellings.py::test_"
+_EXAMPLE = "language/errors/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
+_DOUBTS = "results/warnings/test_doubts.py::test_"
+_COUNTS = "language/messages/test_message_counts.py::test_"
+_REPEATS = "language/messages/test_repeated_votes.py::test_"
 _RUN_COUNTS = "frontend.pitfalls.run_counts"
 _DEPENDENCES = "frontend.pitfalls.dependences"
 _ISOLATION = "frontend.pitfalls.isolation"
@@ -107,11 +109,11 @@ FAULTS = {
         Edit("checker.review.hazards.pitfalls", "if has_seen_all or ", "if True or "),
     ),
     "doubts: a safe form forgets its violated reading": Fault(
-        "checker/test_shared_readings.py::test_a_safe_form_is_searched_with_its_readings",
+        "guarantees/test_shared_readings.py::test_a_safe_form_is_searched_with_its_readings",
         Edit("checker.review.hazards.searches", "if is_violated or all(", "if True or all("),
     ),
     "D887: a guarantee that shares the search holds": Fault(
-        "checker/test_shared_readings.py::test_the_main_search_refutes_a_late_send",
+        "guarantees/test_shared_readings.py::test_the_main_search_refutes_a_late_send",
         Edit(
             "checker.review.hazards.pitfalls",
             "if witness.refuted_by in searches.proved:",
@@ -158,7 +160,7 @@ FAULTS = {
         Edit("frontend.pitfalls.values", "if _has_varying_call(condition)", "if False"),
     ),
     "D804: the guards of two quorums keep them apart": Fault(
-        "checker/test_competing_handlers.py::test_a_quorum_that_can_miss_a_message_is_reported",
+        "language/messages/test_competing_handlers.py::test_a_quorum_that_can_miss_a_message_is_reported",
         Edit(
             "frontend.pitfalls.quorums",
             "if isinstance(rival, _Quorum):",
@@ -166,7 +168,7 @@ FAULTS = {
         ),
     ),
     "D851: no event follows a commit": Fault(
-        "frontend/test_late_steps.py::test_an_event_that_stands_for_the_rows_is_reported",
+        "guarantees/sagas/test_saga_late_events.py::test_an_event_that_stands_for_the_rows_is_reported",
         Skip("frontend.pitfalls.late_steps", "_LateEvents._note_event", "facts"),
     ),
     "D827: a reply answers any handler": Fault(

@@ -18,7 +18,7 @@ from dsmc.traces.scaling.groups import list_groupings
 from tests.support.laws.scaling import add_node
 from tests.support.laws.subject import Spec, open_subject
 
-FOLDER = Path(__file__).parents[1] / "data" / "quorums"
+FOLDER = Path(__file__).parents[2] / "data" / "quorums"
 
 
 @functools.cache
