@@ -16,7 +16,7 @@ SINGLE = {
         "test_saga",
     ),
     (Subject.SAGA, "exactly_once"): (
-        "guarantees/sagas/test_saga_repeats.py",
+        "guarantees/sagas/test_sagas.py",
         "test_the_observer_follows_the_definition",
     ),
     (Subject.REPLICAS, "available"): (

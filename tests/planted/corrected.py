@@ -352,7 +352,7 @@ CORRECTED = {
         Edit("frontend.typecheck.program", "y.Kind.REQUEST if", "y.Kind.ACTION if"),
     ),
     "0.14.0: an expected violation hides a range error": Fault(
-        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-finite]",
+        "properties/test_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-finite]",
         Edit(
             "checker.subject",
             "return any(isinstance(e, ExpectAll) for e in self.job.expectations)",
@@ -360,11 +360,11 @@ CORRECTED = {
         ),
     ),
     "0.14.0: a variant skips the range errors": Fault(
-        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-growing]",
+        "properties/test_range_errors.py::test_a_pass_has_excluded_range_errors[all hold-growing]",
         Edit("checker.plan.variants", "skipped and combined.evidence.requires_errors", "False"),
     ),
     "0.14.0: a reached goal hides a range error": Fault(
-        "properties/test_late_range_errors.py::test_a_pass_has_excluded_range_errors[only a goal-finite]",
+        "properties/test_range_errors.py::test_a_pass_has_excluded_range_errors[only a goal-finite]",
         Edit("checker.subject", "return not (violated or others)", "return False"),
     ),
     "0.14.0: a bound without states passes": Fault(
@@ -536,7 +536,7 @@ CORRECTED = {
         Edit("cli.process.supervisor", "report_sudden_exit(status, facts)", "status"),
     ),
     "0.13.0: one expected unknown excuses all": Fault(
-        "large_models/test_expected_unknown.py::test_another_unknown_property_fails[all hold]",
+        "large_models/test_unknown_results.py::test_another_unknown_property_fails[all hold]",
         Edit(
             "checker.expectations",
             "if result.name in named or isinstance(result.prop, _IMPLICIT):",
@@ -588,7 +588,7 @@ CORRECTED = {
         Edit("frontend.call_numbers", "if part.message in self._kinds:", "if False:"),
     ),
     "0.10.0: the values of a pick are counted in 32 bits": Fault(
-        "backends/generated_code/test_wide_picks.py::test_a_count_beyond_32_bits_skips_no_value",
+        "backends/generated_code/test_loops_and_picks.py::test_a_count_beyond_32_bits_skips_no_value",
         Skip("backends.choices", "may_exceed_32_bits", "False"),
     ),
     "0.9.0: a scan does not read an absent row": Fault(

@@ -1,15 +1,20 @@
-"""Sagas, above all those whose services record the effects in the orchestrator's saga."""
+"""The clauses of a saga's guarantee follow their definitions."""
 
+import re
 from itertools import product
 
 import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
+from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import ROOT, system_of, words
 from tests.support.sagas import in_effect, write_run
+
+# ----------------------------------------------------------------
+# Sagas, above all those whose services record the effects in the orchestrator's saga.
 
 END = ("end", None)
 EVENTS = (*product(("step", "compensate"), (1, 2, 3)), END)
@@ -143,3 +148,28 @@ def test_a_placement_that_cannot_see_the_effects_is_warned_of(
 ):
     report = checked(CALL.format(orchestrator, service))
     assert ("D819" in [warning.code for warning in report.warnings]) == is_warned
+
+
+# ----------------------------------------------------------------
+# `exactly_once` of a saga, on every short history.
+
+#: The events that one step of one saga may have.
+LEGAL = re.compile("(cancel)*(step(compensate)?(cancel)*)?")
+
+
+@pytest.mark.parametrize("is_delegated", [False, True])
+def test_the_observer_follows_the_definition(is_delegated):
+    events = [
+        HistoryEvent("does", ("Shop", thread), method=method, value=step)
+        for thread, step in ((0, 1), (0, 2), (1, 1))
+        for method in ("step", "compensate", "cancel")
+    ]
+    observer = SagaOnce(is_delegated=is_delegated)
+    for history in product(events, repeat=4):
+        state, texts = observer.initial, {}
+        for event in history:
+            key = event.client if is_delegated else None, event.value
+            texts[key] = texts.get(key, "") + event.method
+            if state is not VIOLATED:
+                state = observer.step(state, event)
+        assert (state is not VIOLATED) == all(map(LEGAL.fullmatch, texts.values())), history

@@ -4,7 +4,7 @@ from tests.planted.edits import Edit, Fault, Skip
 
 _REPLIES = "reduce/messages/test_late_replies.py::test_"
 _OTHERS = f"{_REPLIES}messages_that_others_use_are_neither_discarded_nor_merged"
-_LOOPS = "components/calls/test_call_loops.py::test_"
+_LOOPS = "components/calls/test_endless_calls.py::test_"
 _BUDGET = "components/calls/test_slow_timeouts.py::test_"
 _LATE = "reduce.protocol.late_replies"
 _PRIVATE = "frontend.lower.remote_calls"

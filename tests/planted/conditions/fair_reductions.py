@@ -8,7 +8,7 @@ _DYING = "reduce.dying"
 _FOCUS = "reduce.subsystems.focus"
 _TEMPORAL = "reduce.subsystems.temporal"
 
-_MESSAGES = "reduce/messages/test_dead_messages_under_retries.py::test_"
+_MESSAGES = "reduce/messages/test_dead_messages.py::test_"
 _SUBSYSTEMS = "reduce/liveness/test_temporal_subsystems.py::test_"
 
 FAULTS = {

@@ -6,7 +6,7 @@ _GRAPHS = "search/test_large_graphs.py::test_"
 _FOUND = f"{_GRAPHS}a_violation_is_found"
 _PARTITIONS = "search/test_partitions.py::test_"
 _WIDE_STATE = f"{_PARTITIONS}a_state_with_very_many_successors"
-_QUERIES = "backends/runtime/test_observer_cache.py::test_each_query_is_asked_once"
+_QUERIES = "backends/runtime/test_observer_calls.py::test_each_query_is_asked_once"
 _ALLOCATIONS = "backends/runtime/test_failed_allocations.py::test_"
 _LONG_RUN = "backends/test_simulate_c.py::test_a_loop_is_erased_after_the_tables_have_grown"
 

@@ -12,7 +12,7 @@ _SPELLINGS = "results/warnings/test_pitfall_spellings.py::test_"
 _EXAMPLE = "language/errors/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
 _DOUBTS = "results/warnings/test_doubts.py::test_"
 _COUNTS = "language/messages/test_message_counts.py::test_"
-_REPEATS = "language/messages/test_repeated_votes.py::test_"
+_REPEATS = "language/messages/test_quorum_diagnostics.py::test_"
 _RUN_COUNTS = "frontend.pitfalls.run_counts"
 _DEPENDENCES = "frontend.pitfalls.dependences"
 _ISOLATION = "frontend.pitfalls.isolation"
@@ -160,7 +160,7 @@ FAULTS = {
         Edit("frontend.pitfalls.values", "if _has_varying_call(condition)", "if False"),
     ),
     "D804: the guards of two quorums keep them apart": Fault(
-        "language/messages/test_competing_handlers.py::test_a_quorum_that_can_miss_a_message_is_reported",
+        "language/messages/test_quorum_diagnostics.py::test_a_quorum_that_can_miss_a_message_is_reported",
         Edit(
             "frontend.pitfalls.quorums",
             "if isinstance(rival, _Quorum):",

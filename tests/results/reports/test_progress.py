@@ -10,8 +10,11 @@ import pytest
 import dsmc
 from dsmc.base.frozen import replace
 from dsmc.base.limits import LimitReached
+from dsmc.base.phases import get_phases
+from dsmc.checker.api import Options, check, load
 from dsmc.checker.findings import skip_search
 from dsmc.checker.ledger import Ledger
+from dsmc.checker.review import warnings
 from dsmc.checker.run import runner
 from dsmc.checker.run.searching import Searcher
 from dsmc.cli.process import progress
@@ -204,3 +207,14 @@ def test_the_time_of_a_search_is_told_from_the_limit_of_the_check(spec):
     text = report_text(replace(report, statistics=stopped), detail=Detail.FULL)
     assert "this search took 2.00 s" in text
     assert "the whole check stopped: the limit of 8 seconds" in text
+
+
+# ----------------------------------------------------------------
+# The progress line names the work that follows a search.
+
+
+def test_the_search_for_warnings_is_a_phase(spec, monkeypatch):
+    seen = []
+    monkeypatch.setattr(warnings, "_generate", lambda *_, **__: seen.extend(get_phases()) or ())
+    check(load(spec("var x: bool\naction a { x := true }"))[0], Options(engine="python"))
+    assert seen == ["looking for warnings"]

@@ -1,10 +1,15 @@
-"""What steps, faults, assertions and quorums are called."""
+"""What steps and operations are called."""
 
 import pytest
 
 from dsmc.checker.api import Options, check, load
+from dsmc.traces.formats import Detail
 from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.story.build import build_story
 from tests.support.pictures.svg import trace_of
+
+# ----------------------------------------------------------------
+# What steps, faults, assertions and quorums are called.
 
 
 @pytest.fixture
@@ -92,3 +97,56 @@ def test_a_refinement_names_the_action_that_does_more(tmp_path, guard, reason):
     trace = check(job, Options(engine="python")).result("ballots").trace
     assert reason in trace.reasons
     assert bool(guard) == (trace.witness is not None and reason.strip() in trace.witness.sentence)
+
+
+# ----------------------------------------------------------------
+# The labels of operations on components cannot be mistaken for other operations.
+
+ROLLED_BACK = """import "std/rpc.dsm"
+import "std/database.dsm"
+
+enum Fence { tried, suspended }
+record Instance { arrived: set<1..2>, finished: bool }
+use api: RemoteCall<Client, Server, bool, bool>
+use fences: Database<1..1, Fence>
+use instances: Database<1..1, Instance>
+init { instances.rows[1] := Instance({2}, false) }
+
+role Client {
+  var done: bool = false
+  process { let answer = api.call_and_wait(Server, true); done := answer }
+}
+role Server {
+  on api.serve(_, _) {
+    let row = instances.read(1)
+    fences.begin()
+    fences.insert(1, tried)
+    fences.rollback()
+    return row?.arrived.len > 0
+  }
+}
+invariant fenced { Client.done implies 1 in fences.rows }
+"""
+
+
+def list_labels(trace, detail):
+    arrows = build_story(trace, detail).arrows
+    return [arrow.forms[0] for arrow in arrows if arrow.forms]
+
+
+def test_a_shortened_label_keeps_the_transaction_and_marks_an_omitted_value(checked):
+    labels = list_labels(checked(ROLLED_BACK).result("fenced").trace, Detail.NORMAL)
+    assert "begin, insert 1 := tried, rollback" in labels
+    assert "read 1 → …" in labels
+
+
+def test_a_brief_label_has_room_for_a_value_and_keeps_the_rollback(checked):
+    labels = list_labels(checked(ROLLED_BACK).result("fenced").trace, Detail.BRIEF)
+    assert "begin … rollback" in labels
+    assert "read 1 → Instance({2}, false)" in labels
+
+
+def test_the_brief_text_has_no_thread_number_and_each_reply_once(checked):
+    text = checked(ROLLED_BACK).result("fenced").trace.render(detail="brief")
+    assert "thread" not in text
+    assert text.count("sends api.Reply") == 1

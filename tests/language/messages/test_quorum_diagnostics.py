@@ -1,10 +1,14 @@
-"""D811 appears where saving a repeated vote for the next quorum changes a verdict."""
+"""The errors and warnings about quorums."""
 
 import pytest
 
+from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import check, load
 from dsmc.frontend.static_warnings import list_unconfirmed_suspects
 from tests.support.spec_files import check_warnings
+
+# ----------------------------------------------------------------
+# D811 appears where saving a repeated vote for the next quorum changes a verdict.
 
 SPEC = """message M(v: 0..1)
 message Go
@@ -138,3 +142,78 @@ def test_a_register_that_writes_back_needs_no_search_for_repeats(spec):
 def test_a_property_can_see_a_saved_repeat(spec):
     text = SPEC.format(TWICE, f"process {{ {RECEIVE} }}", "quiescent kept { network.len == 2 }")
     assert list_repeats(*load(spec(text)))
+
+
+# ----------------------------------------------------------------
+# D804 reports a handler only if it can take a message that a quorum is waiting for.
+
+QUORUM = "on 2 of M(_) when not finished { finished := true; is_open := false }"
+
+
+def list_codes(spec, members, options=""):
+    text = f"""message M(r: 0..99) {options}
+    role A[3] {{ on start {{ send M(1) to B }} }}
+    role B {{ var finished: bool = false; var is_open: bool = true; var round: 0..99 = 1
+      {members}
+    }}"""
+    (job,) = load(spec(text))
+    return [warning.code for warning in check(job).warnings]
+
+
+@pytest.mark.parametrize("options", ["", "synchronous"])
+@pytest.mark.parametrize(
+    "members",
+    [
+        f"{QUORUM}; on M(_) when finished {{ skip }}",
+        f"{QUORUM}; on M(_) when not is_open {{ skip }}",
+        "on 2 of M(r) when r == round { round := 2 }; on M(r) when r < round { skip }",
+        """on 2 of M(r) as all when not finished and all.len > 1 { finished := true }
+        on M(_) when finished { skip }""",
+        """process { loop { receive {
+          2 of M(_) when not finished { finished := true }
+          M(_) when finished { break }
+        } } }""",
+    ],
+)
+def test_disjoint_guards_do_not_compete(spec, members, options):
+    assert "D804" not in list_codes(spec, members, options)
+
+
+@pytest.mark.parametrize("options", ["", "synchronous"])
+@pytest.mark.parametrize(
+    "members",
+    [
+        f"{QUORUM}; on M(_) {{ skip }}",
+        f"{QUORUM}; on M(_) when is_open {{ skip }}",
+        "on 2 of M(r) when r == round { round := 2 }; on M(r) when r <= round { skip }",
+        "on 2 of M(r) as all when all.len > 2 { finished := true }; on M(_) { skip }",
+        # Each quorum collects while its guard is false, so three senders never complete both.
+        f"{QUORUM}; on 3 of M(_) when finished {{ skip }}",
+    ],
+)
+def test_a_quorum_that_can_miss_a_message_is_reported(spec, members, options):
+    assert "D804" in list_codes(spec, members, options)
+
+
+# ----------------------------------------------------------------
+# Taking an element of a quorum's bag for a message gives an error that says what it is.
+
+
+@pytest.mark.parametrize("form", ["on {}", "process {{ receive {} }}"])
+@pytest.mark.parametrize(
+    ("fields", "value", "help"),
+    [
+        ("self.n, v", "max(a.v for a in answers)", "itself a value of `v`"),
+        ("self.n, v", "answers.v", "itself a value of `v`"),
+        ("i, v", "max(a.v for a in answers)", "a tuple `(i, v)`"),
+        ("self.n, _", "max(a.v for a in answers)", "a sender"),
+    ],
+)
+def test_the_help_names_the_elements(lowered, form, fields, value, help):
+    quorum = form.format(f"2 of Got({fields}) as answers {{ n := {value} }}")
+    with pytest.raises(Mistakes) as raised:
+        lowered(f"""message Got(id: 0..1, v: 0..1)
+        role Site[2] {{ on start {{ send Got(0, 1) to User }} }}
+        role User {{ var n: 0..1 = 0; {quorum} }}""")
+    (error,) = raised.value.diagnostics
+    assert help in error.help

@@ -1,4 +1,6 @@
-"""The cache of observer answers in C never confuses two queries."""
+"""How the C engine asks observers: its cache of answers, and their exceptions."""
+
+from __future__ import annotations
 
 import ctypes
 
@@ -6,12 +8,18 @@ import pytest
 
 from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import InMemory
+from dsmc.backends.observing import Numbered
 from dsmc.backends.python.machine import PythonMachine
-from dsmc.checker.api import compile_job, load
+from dsmc.checker.api import Options, check, compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
 from dsmc.engine.outcome import Limits, SearchConfig
+from dsmc.reduce.plan import NO_REDUCTIONS
 from dsmc.search.api import search
 from dsmc.search.goal import Goal
+from tests.support.common import ROOT, jobs_of, words
+
+# ----------------------------------------------------------------
+# The cache of observer answers in C never confuses two queries.
 
 #: These arguments make a query of more than 65,535 words.
 PARAMETERS = ", ".join(f"unused{number}: set<1..4096>" for number in range(1024))
@@ -88,3 +96,18 @@ def test_each_query_is_asked_once(queries, length):
     library = InMemory(build.search_text() + DRIVER)
     signature = ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_uint32, ctypes.c_uint32)
     assert signature(library.address("ask_twice"))(queries, length) == queries
+
+
+# ----------------------------------------------------------------
+# An exception in an observer stops the C engine.
+
+
+def test_an_observer_without_memory_gives_unknown(monkeypatch):
+    def fail(*_):
+        raise MemoryError
+
+    monkeypatch.setattr(Numbered, "after", fail)
+    jobs = {job.name: job for job in jobs_of(ROOT / "models/linearizable_register.dsm")}
+    report = check(jobs["stale"], Options(engine="c", reductions=NO_REDUCTIONS, hunt=False))
+    assert words(report)["linearizable"] == "unknown"
+    assert "memory" in report.statistics.stopped

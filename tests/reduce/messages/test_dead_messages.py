@@ -1,4 +1,4 @@
-"""Under retries, dead messages are discarded only where that changes no temporal verdict."""
+"""Where dead messages are not discarded: under some retries, and if their test is too large."""
 
 import pytest
 
@@ -8,9 +8,15 @@ from dsmc.checker.api import check
 from dsmc.ir.system import Fairness
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.dying import find_discardable
+from dsmc.reduce.interface import list_switches
 from dsmc.reduce.plan import NO_REDUCTIONS, Generation, at_once, only
+from dsmc.reduce.protocol import dead
 from dsmc.reduce.protocol.network import Network
 from tests.support.common import system_of, words
+from tests.support.rewritten import PROTOCOL, reduce_whole
+
+# ----------------------------------------------------------------
+# Under retries, dead messages are discarded only where that changes no temporal verdict.
 
 ALONE = at_once(only("dead_messages"))
 WITHOUT_WAIVER = replace(ALONE, keep_fairness=True)
@@ -136,3 +142,26 @@ def test_the_replies_to_earlier_stages_are_dead(spec, steps):
     invariant p {{ Flow.at <= 2 }}"""
     assert run(spec(text)).statistics.states == 3
     assert run(spec(text), ALONE.revert(Generation.RELEASE_C78C0539)).statistics.states > 3
+
+
+# ----------------------------------------------------------------
+# A test for dead messages is copied into many steps, so its size is limited.
+
+TEXT = """message Offer(n: 1..3)
+role Bidder { on start { for n in 1..3 { send Offer(n) to Seller.1 } } }
+role Seller {
+  var best: 0..3 = 0
+  on Offer(n) { if n > best { best := n } }
+}
+reachable sold { Seller.best == 3 }
+"""
+
+
+@pytest.mark.parametrize(("limit", "lines"), [(dead._MAX_NODES, set()), (2, {5})])
+def test_a_large_condition_is_declined_with_its_line(monkeypatch, limit, lines):
+    monkeypatch.setattr(dead, "_MAX_NODES", limit)
+    with collect_declined() as declined:
+        reduced = reduce_whole(system_of(TEXT), PROTOCOL)
+
+    assert {entry.line for entry in declined if "too large" in entry.reason} == lines
+    assert ("dead_messages" in list_switches(reduced.applied)) == (not lines)
