@@ -80,6 +80,13 @@ def test_the_benchmark_counts_what_generated_specs_catch(tmp_path):
     assert re.search(r"1 generated specs caught \d of 1 ", page.read_text())
 
 
+@pytest.mark.quick
+def test_each_section_of_the_results_says_how_it_was_measured():
+    text = (ROOT / "tests/planted/RESULTS.md").read_text(encoding="utf-8")
+    method = r"\* `python -m ([\w.]+).*\n\* [\d-]+\n\* .* of memory\n\* dsmc \d+\.\d+"
+    assert re.findall(method, text) == ["tests.planted"] * len(re.findall(r"(?m)^# ", text))
+
+
 def test_no_fault_names_code_or_a_test_that_is_gone():
     """Otherwise only the planting of that fault would notice, which CI may leave out."""
     for name, fault in FAULTS.items():
