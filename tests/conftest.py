@@ -5,6 +5,7 @@ from __future__ import annotations
 import functools
 import gc
 import os
+import shutil
 import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import suppress
@@ -48,7 +49,7 @@ pytest.register_assert_rewrite(
 )
 
 # Stored files include models that are meant to fail. `make test-platforms` names its own folder.
-collect_ignore = ["data", "platforms"]
+collect_ignore = ["data", "platforms", "releases/programs"]
 
 os.environ["DSMC_STRICT_REDUCTIONS"] = "1"  # no fallback may hide a defect, in any process
 os.environ["DSMC_PROGRESS"] = "0"  # output must not depend on the load
@@ -127,6 +128,19 @@ def spec(tmp_path: Path) -> Callable[[str], Path]:
         return path
 
     return write
+
+
+@pytest.fixture
+def unpack_release(tmp_path: Path) -> Callable[[str], Path]:
+    """Gives this test's own copy of the files that a release stored, as in `unpack_release("0.9.0")`."""
+
+    @functools.cache
+    def unpack(version: str) -> Path:
+        archive = Path(__file__).parent / "releases" / "archives" / f"{version}.zip"
+        shutil.unpack_archive(archive, tmp_path / version)
+        return tmp_path / version
+
+    return unpack
 
 
 @pytest.fixture(scope="session")

@@ -16,7 +16,6 @@ from tests.support.common import ROOT
 pytestmark = pytest.mark.quick
 
 DSMC = [sys.executable, "-m", "dsmc"]
-DATA = ROOT / "tests/data/release_246d402c"
 COUNTER = """spec counter
 const MAX = 2
 var n: 0..3 = 0
@@ -45,7 +44,7 @@ COMMANDS = {
     "mutate": ("counter.dsm", 1, "2 killed, 1 survived"),
     "history": ("check {data}/history.jsonl -g linearizable", 1, "linearizable"),
     "log": (
-        "check election.dsm {data}/logs/north.log {data}/logs/south.log"
+        "check {data}/election.dsm {data}/logs/north.log {data}/logs/south.log"
         " --rules {data}/logs/text.toml --skew 1s --partial",
         0,
         "conforms",
@@ -68,10 +67,6 @@ def folder(tmp_path):
     (tmp_path / "expected.dsm").write_text(COUNTER + "model two { expect small holds }\n")
     (tmp_path / "untidy.dsm").write_text(COUNTER.replace(" = ", "="))
     (tmp_path / "counter.py").write_text(COUNTER_PROGRAM)
-    election = (DATA / "election.dsm").read_text()
-    (tmp_path / "election.dsm").write_text(
-        election.replace("on Grant(term)", "on Grant(self.term)")
-    )
     return tmp_path
 
 
@@ -80,9 +75,9 @@ def test_no_command_is_left_out():
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_command(command, folder):
+def test_command(command, folder, unpack_release):
     arguments, code, text = COMMANDS[command]
-    places = {"specs": ROOT / "specs", "data": DATA}
+    places = {"specs": ROOT / "specs", "data": unpack_release("0.3.0.dev0-1")}
     places["python"] = sys.executable
     words = [word.format_map(places) for word in shlex.split(arguments)]
     # On Windows, a child gets the empty `DSMC_CACHE` only if the variables are passed to it.

@@ -11,7 +11,6 @@ import pytest
 from dsmc.reports.stale_traces import is_replaceable
 from tests.support.common import ROOT
 
-RELEASE = ROOT / "tests/data/release_246d402c"
 COMMIT = "forgetful_commit.dsm --faults restart~Coordinator~at~most~1"
 FORMATS = "text,svg,dot,json,itf,itf-py,mermaid" + ",png,pdf" * bool(shutil.which("dot"))
 GRID = "--no-reductions --threads 1 --checkpoint out"
@@ -23,12 +22,10 @@ WRITE_SKEW = """{:process 0, :type :invoke, :f :txn, :value [[:r :x nil] [:appen
 
 
 @pytest.fixture(autouse=True)
-def _in_a_copy(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(RELEASE, tmp_path / "work"))
+def _in_a_copy(unpack_release, monkeypatch):
+    monkeypatch.chdir(unpack_release("0.3.0.dev0-1"))
     monkeypatch.setattr(os, "fsync", lambda _: None)
     Path("skew.edn").write_text(WRITE_SKEW)
-    election = Path("election.dsm")
-    election.write_text(election.read_text().replace("on Grant(term)", "on Grant(self.term)"))
 
 
 def split(command):
@@ -72,6 +69,7 @@ def test_a_file_in_place_of_the_folder_of_traces_is_kept(run):
     ids=lambda command: "-".join(command.split()[:3]),
 )
 def test_a_command_replaces_only_its_own_files(run, command):
+    linked = Path("cell.dsm").read_bytes()
     code = run(command).exit_code
     own = {path for path in list_files() if path.name != "checkpoint.json"}
     assert own
@@ -85,7 +83,7 @@ def test_a_command_replaces_only_its_own_files(run, command):
         assert run(command).exit_code == code
         assert len(list_files()) >= 2 * len(own)
         assert all(p.is_symlink() if target else p.read_text() == "my notes" for p in own)
-    assert Path("cell.dsm").read_bytes() == (RELEASE / "cell.dsm").read_bytes()
+    assert Path("cell.dsm").read_bytes() == linked
     assert not Path("missing").exists()
 
 

@@ -4,7 +4,7 @@ import pytest
 
 import dsmc
 from dsmc.checker import api
-from tests.support.common import ROOT, words
+from tests.support.common import words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 
@@ -68,8 +68,8 @@ def test_an_option_of_a_topic_replaces_its_assumption(name, value, verdict, chec
     assert (OPTIONS[name][2] in list_assumptions(report)) == (value == "false")
 
 
-def test_the_options_of_a_topic_cost_nothing_by_default():
-    jobs = dsmc.load(ROOT / "tests/data/release_c78c0539/topic.dsm")
+def test_the_options_of_a_topic_cost_nothing_by_default(unpack_release):
+    jobs = dsmc.load(unpack_release("0.3.0.dev0-3") / "topic.dsm")
     (job,) = (job for job in jobs if job.name == "early")
     found = api.check(job, dsmc.Options(to_the_end=True, threads=1)).statistics
     assert (found.states, found.transitions) == (342, 1132)

@@ -8,7 +8,6 @@ import threading
 import pytest
 
 from dsmc import CodeMismatch, check_code
-from tests.support.common import ROOT
 from tests.support.drivers import make_class, needs_node
 
 SAVE = """import "std/database.dsm"
@@ -122,13 +121,13 @@ def step(r):
     ],
 )
 def test_a_wrong_order_is_found_with_a_module_that_does_not_say_that_it_stops(
-    run_drive, spec, body, reason
+    run_drive, spec, unpack_release, body, reason
 ):
     code = f"""const {{ emit, operate, serve }} = require("./protocol");
 const write = (key) => operate("db.write", {{ key, value: true }});
 serve(() => {{}}, async ({{ op }}) => {{ if (op === "deliver") {{ {body} }} }});"""
     program = spec(code, "program.js")
-    shutil.copy(ROOT / "tests/data/release_fed9fd90/protocol.js", program.parent)
+    shutil.copy(unpack_release("0.7.0") / "protocol.js", program.parent)
     text = SAVE if "write(2)" in body else SAVE.replace("db.write(2, true); ", "")
     result = run_drive(spec(text), "--role=Store", "--runs=5", "--json", "--", "node", program)
     (report,) = json.loads(result.stdout)

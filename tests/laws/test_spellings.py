@@ -27,7 +27,7 @@ def test_the_verdicts_of_timed_specs_stay(seed):
 @pytest.mark.not_in_ci("4")
 @pytest.mark.parametrize("seed", [4, 6])
 def test_the_class_stays(seed):
-    spec = read_specs(ROOT / "tests/data/release_d6a2fc16/mirror.dsm")[0]
+    spec = read_specs(ROOT / "tests/data/mirror.dsm")[0]
     outcomes = apply_law(spec, seed)
     assert len(outcomes) == 4  # three properties, and the class
     assert all(outcome.agrees for outcome in outcomes), outcomes

@@ -1,10 +1,8 @@
-"""Saved work of release c78c0539 is used unless a correction since then invalidates it.
+"""Saved work is used unless a correction since then invalidates it.
 
-That release wrote each folder `SPEC-LIMIT` of `corrected` with `OPTIONS` and that limit of states. Never
-regenerate them with a later version.
+The third release of 0.3.0.dev0 wrote each folder `corrected/SPEC-LIMIT` with `OPTIONS` and that limit
+of states.
 """
-
-import shutil
 
 import pytest
 
@@ -14,10 +12,9 @@ from dsmc.checker.api import check
 from dsmc.checker.checkpoints.format3 import corrections
 from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.reduce.plan import Generation
-from tests.support.common import ROOT, system_of, words
+from tests.support.common import system_of, words
 from tests.support.results import has_note
 
-DATA = ROOT / "tests/data/release_c78c0539/corrected"
 OPTIONS = Options(
     engine="c",
     compiler="tcc",
@@ -29,16 +26,15 @@ OPTIONS = Options(
 
 
 @pytest.fixture
-def resume(tmp_path):
+def resume(unpack_release):
     """Resume a copy of a folder. A check without a limit must agree with a fresh one."""
+    data = unpack_release("0.3.0.dev0-3") / "corrected"
 
     def run(folder, states=None):
         spec = folder.partition("-")[0]
-        if not (tmp_path / folder).exists():
-            shutil.copytree(DATA / folder, tmp_path / folder)
-        (job,) = load(DATA / f"{spec}.dsm")
+        (job,) = load(data / f"{spec}.dsm")
         options = replace(OPTIONS, properties=("no_deadlock",) if spec == "selected" else ())
-        saved = replace(options, checkpoint=str(tmp_path / folder), resume=True)
+        saved = replace(options, checkpoint=str(data / folder), resume=True)
         resumed = check(job, replace(saved, limits=Limits(states)))
         if states is None:
             fresh = check(job, options)

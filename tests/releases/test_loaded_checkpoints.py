@@ -1,10 +1,5 @@
-"""Checkpoints of release 246d402c are loaded exactly if their states are still valid.
+"""Checkpoints of the first release of 0.3.0.dev0 are loaded exactly if their states are still valid."""
 
-That release wrote the folders in `resumable`, except the one named after commit cf3c3469. Never
-regenerate them with a later version.
-"""
-
-import shutil
 from pathlib import Path
 
 import pytest
@@ -14,16 +9,15 @@ from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import checkpointing
 from dsmc.checker.checkpoints.format3 import states
 from tests.support.checkpoints import read_files, restore_monotonic_reads, summarise
-from tests.support.common import ROOT, words
+from tests.support.common import words
 
 WRITTEN = Reductions(after=0, partial_order=False, nonblocking=False)
 OPTIONS = Options(engine="c", compiler="tcc", threads=1, reductions=WRITTEN)
 
 
 @pytest.fixture(autouse=True)
-def _in_a_copy(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release_246d402c", tmp_path / "release"))
-    monkeypatch.chdir("resumable")
+def _in_a_copy(unpack_release, monkeypatch):
+    monkeypatch.chdir(unpack_release("0.3.0.dev0-1") / "resumable")
 
 
 def run(spec, folder="", **changes):
@@ -46,7 +40,9 @@ def list_restarts(report):
         ("cf3c3469", "ordered", 90, {}),
     ],
 )
-def test_valid_states_are_loaded(folder, spec, count, changes):
+def test_valid_states_are_loaded(folder, spec, count, changes, unpack_release, monkeypatch):
+    if folder == "cf3c3469":  # a commit between two releases
+        monkeypatch.chdir(unpack_release("unreleased") / "resumable")
     resumed = run(spec, folder, **changes)
     assert f"resumed from the checkpoint of {count} states" in resumed.notes
     assert not list_restarts(resumed)

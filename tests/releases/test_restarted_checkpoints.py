@@ -1,27 +1,16 @@
-"""Programs and stored data from release 893ff9a7 keep working.
+"""A checkpoint whose states cannot be loaded still opens, and the search starts again beside it."""
 
-That release wrote the report, flags and checkpoints in `tests/data/release`. Never
-regenerate them with a later version.
-"""
-
-import json
-import shutil
 from functools import partial
 from pathlib import Path
 
-import click
 import pytest
-
-import dsmc
-from dsmc.cli import main
-from tests.support.common import ROOT
 
 GRID = ("grid.dsm", "-D", "N=5")
 
 
 @pytest.fixture(autouse=True)
-def _in_a_copy(tmp_path, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release", tmp_path / "release"))
+def _in_a_copy(unpack_release, monkeypatch):
+    monkeypatch.chdir(unpack_release("0.1.0"))
 
 
 @pytest.fixture
@@ -35,57 +24,6 @@ def resume(run, *args):
 
 def read_checkpoints():
     return {path: path.read_bytes() for path in Path("checkpoint").glob("*/*") if path.is_file()}
-
-
-def key_paths(value, path=""):
-    if isinstance(value, dict):
-        for key, item in value.items():
-            yield f"{path}/{key}"
-            yield from key_paths(item, f"{path}/{key}")
-    elif isinstance(value, list):
-        for item in value:
-            yield from key_paths(item, path)
-
-
-def test_python_api():
-    from dsmc.histories.formats.reading import read_transactions
-    from dsmc.histories.judging import decide
-
-    for name in "Diagnostic Job Mistakes Overrides Result Statistics Trace Verdict".split():
-        assert isinstance(getattr(dsmc, name), type)
-    (job,) = dsmc.load("forgetful_commit.dsm")
-    report = dsmc.check(
-        job, dsmc.Options(reductions=dsmc.Reductions(), limits=dsmc.Limits(states=1000))
-    )
-    assert isinstance(report, dsmc.Report)
-    assert ("agreement", "holds") in [(r.name, r.verdict.value) for r in report.results]
-    assert len(dsmc.state_graph(job)) == 51
-    verdict = decide(read_transactions(Path("transactions.edn")), "read_committed", 60.0)
-    assert type(verdict).__name__ == "Holds"
-
-
-def test_json_keys(run):
-    now = run(
-        "check", "forgetful_commit.dsm", "--json", "--faults", "restart Coordinator at most 1"
-    )
-    released = json.loads(Path("report.json").read_text(encoding="utf-8"))
-    assert now.exit_code == 1
-    assert set(key_paths(released)) <= set(key_paths(json.loads(now.stdout)))
-
-
-def test_commands_and_flags():
-    context = click.Context(main)
-    for words, flags in json.loads(Path("flags.json").read_text()).items():
-        command = main
-        for word in words.split():
-            command = command.get_command(context, word)
-        known = {flag for p in command.get_params(context) for flag in p.opts + p.secondary_opts}
-        assert set(flags) <= known, words
-
-
-def test_json_lines_history(run):
-    result = run("history", "check", "history.jsonl", "-g", "linearizable")
-    assert (result.exit_code, "violated" in result.stdout) == (1, True)
 
 
 @pytest.mark.parametrize(
@@ -106,11 +44,9 @@ def test_checkpoints_open_and_start_again(run, args, counts):
     assert counts in result.stdout
 
 
-def test_a_search_that_used_partial_order_starts_again(run, monkeypatch):
-    monkeypatch.chdir(shutil.copytree(ROOT / "tests/data/release_246d402c", Path("later")))
+def test_a_search_that_used_partial_order_starts_again(run, unpack_release, monkeypatch):
+    monkeypatch.chdir(unpack_release("0.3.0.dev0-1"))
     original = {path: path.read_bytes() for path in Path("checkpoint").glob("counters/*/*")}
-    counters = Path("counters.dsm")  # the upgrade step for a top-level action that is work
-    counters.write_text(counters.read_text().replace("action", "fair action"))
     result = resume(run, "counters.dsm", "--always-reduce", "--without", "partial-order")
     assert result.exit_code == 0, result.output
     assert "was reduced differently (partial order" in result.stdout
@@ -144,39 +80,3 @@ def test_a_checkpoint_of_another_model_changes_no_result(run, old, new, code, ex
     spec.write_text(spec.read_text().replace(old, new))
     result = resume(run, *GRID)
     assert (result.exit_code, expected in result.output) == (code, True), result.output
-
-
-@pytest.mark.parametrize("nothing", [{}, "", []])
-def test_empty_overrides(nothing):
-    (job,) = dsmc.load("forgetful_commit.dsm", dsmc.Overrides(nothing))
-    assert dsmc.check(job).statistics.states == 51
-
-
-def test_no_reductions_in_python():
-    assert not dsmc.Reductions.none().any
-
-
-@pytest.mark.parametrize(
-    ("fields", "verdict"),
-    [
-        ({"rounds": 0, "fault_rounds": -1, "depth": -1}, "holds"),
-        ({"rounds": 0, "strategy": "lineage"}, "unknown"),
-        ({"rounds": -1, "strategy": "lineage"}, "unknown"),
-        ({"fault_rounds": -1, "strategy": "lineage"}, "unknown"),
-        ({"depth": -1, "engine": "z3"}, "unknown"),
-        *(({"limits": dsmc.Limits(**{of: -1})}, "unknown") for of in ("seconds", "memory")),
-        ({"limits": dsmc.Limits(states=-1), "engine": "python"}, "unknown"),
-        ({"limits": dsmc.Limits(states=-1), "engine": "c"}, "holds"),
-        ({"limits": dsmc.Limits(memory=-1), "engine": "c"}, "unknown"),
-    ],
-)
-def test_numbers_out_of_range_give_the_released_verdict(fields, verdict):
-    (job,) = dsmc.load("forgetful_commit.dsm")
-    assert dsmc.check(job, dsmc.Options(**fields)).result("agreement").verdict.value == verdict
-
-
-def test_the_hooks_leave_the_stages_and_the_version_of_pre_commit_to_the_user():
-    manifest = (ROOT / ".pre-commit-hooks.yaml").read_text(encoding="utf-8")
-    assert manifest.count("- id: ") == 2
-    assert "stages:" not in manifest
-    assert "minimum_pre_commit_version" not in manifest

@@ -1,10 +1,8 @@
 """The saved work on a spec with unbounded channels survives an upgrade.
 
-Release 0.9.0, which had no rule for backlogs, wrote the checkpoints `finished` and `stopped` in `DATA`.
-Release 0.13.0, which saved no task for a variant, wrote `merged`. Never regenerate them.
+Release 0.9.0, which had no rule for backlogs, wrote the checkpoints `finished` and `stopped`.
+Release 0.13.0, which saved no task for a variant, wrote `merged`.
 """
-
-import shutil
 
 import pytest
 
@@ -23,7 +21,10 @@ from tests.support.checkpoints import become_next_version, change_lowering
 from tests.support.common import ROOT, words
 from tests.support.results import has_note
 
-DATA = ROOT / "tests/data/checkpoint_under_retries"
+
+@pytest.fixture
+def restarts(unpack_release):
+    return unpack_release("0.13.0") / "retries/restarts.dsm"
 
 
 def resume(path, folder, states=None):
@@ -39,9 +40,9 @@ def assert_continued(report):
 
 
 @pytest.mark.parametrize("folder", ["finished", "stopped"])
-def test_the_saved_work_is_used(tmp_path, folder):
-    shutil.copytree(DATA, tmp_path, dirs_exist_ok=True)
-    report = resume(tmp_path / "counter.dsm", tmp_path / folder)
+def test_the_saved_work_is_used(unpack_release, folder):
+    data = unpack_release("0.9.0") / "retries"
+    report = resume(data / "counter.dsm", data / folder)
     assert words(report) == {"ends": "holds"}
     assert report.statistics.earlier > 0
     assert not has_note(report, "the search started again")
@@ -55,28 +56,27 @@ def test_the_rule_still_corrects_a_false_proof(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize("states", [1000, 3000], ids=["exact", "merged"])
-def test_a_search_continues_on_its_stored_system(tmp_path, monkeypatch, states):
-    assert resume(DATA / "restarts.dsm", tmp_path, states).statistics.stopped
+def test_a_search_continues_on_its_stored_system(restarts, tmp_path, monkeypatch, states):
+    assert resume(restarts, tmp_path, states).statistics.stopped
     become_next_version(monkeypatch)
     change_lowering(monkeypatch)
-    report = resume(DATA / "restarts.dsm", tmp_path)
+    report = resume(restarts, tmp_path)
     assert words(report) == {"stored": "holds", "ends": "holds"}
     assert_continued(report)
 
 
-def test_an_abstraction_without_a_task_continues(tmp_path, monkeypatch):
-    shutil.copytree(DATA, tmp_path, dirs_exist_ok=True)
+def test_an_abstraction_without_a_task_continues(restarts, monkeypatch):
     change_lowering(monkeypatch)
-    stopped = resume(tmp_path / "restarts.dsm", tmp_path / "merged", 5000)
+    stopped = resume(restarts, restarts.parent / "merged", 5000)
     assert_continued(stopped)
-    report = resume(tmp_path / "restarts.dsm", tmp_path / "merged")
+    report = resume(restarts, restarts.parent / "merged")
     assert_continued(report)
     assert words(report) == {"stored": "holds", "ends": "holds"}
     assert report.statistics.earlier > stopped.statistics.earlier > 0
 
 
-def test_a_violation_is_still_found_after_an_upgrade(tmp_path, spec, monkeypatch):
-    path = spec((DATA / "restarts.dsm").read_text() + "invariant small { Server.n < 250 }")
+def test_a_violation_is_still_found_after_an_upgrade(restarts, tmp_path, spec, monkeypatch):
+    path = spec(restarts.read_text() + "invariant small { Server.n < 250 }")
     assert words(resume(path, tmp_path / "saved", 3000))["small"] == "unknown"
     become_next_version(monkeypatch)
     change_lowering(monkeypatch)
@@ -85,8 +85,8 @@ def test_a_violation_is_still_found_after_an_upgrade(tmp_path, spec, monkeypatch
 
 
 @pytest.mark.parametrize("faults", ["lose at most 1", "duplicate at most 1", "duplicate Ack"])
-def test_no_variant_passes_for_another(faults):
-    (job,) = load(DATA / "restarts.dsm", Overrides(faults=faults))
+def test_no_variant_passes_for_another(restarts, faults):
+    (job,) = load(restarts, Overrides(faults=faults))
     original = PlannedVariant(program_of(job))
     approximations = Approximations(original, lower(original.program))
     merged = approximations.build(Approximation.MERGED, frozenset({"Put"}))

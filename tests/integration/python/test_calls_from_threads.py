@@ -93,10 +93,10 @@ def check_logs():
     return report.verdict, report.steps, report.states
 
 
-def test_mixed_calls_on_four_threads_give_the_results_of_single_calls(spec):
+def test_mixed_calls_on_four_threads_give_the_results_of_single_calls(spec, unpack_release):
     ballots, cubes = spec(BALLOTS, "ballots.dsm"), spec(CUBES, "cubes.dsm")
     register, commit = "models/linearizable_register.dsm", "models/forgetful_commit.dsm"
-    history = ROOT / "tests/data/release/transactions.edn"
+    history = unpack_release("0.1.0") / "transactions.edn"
     calls = {
         "solver reductions": lambda: check(ballots),
         "python": lambda: check(commit, "restart", engine="python"),

@@ -34,7 +34,7 @@ def _ignore_identity_field(field: str) -> Fault:
 
 FAULTS = {
     "checkpoints: a saved liveness proof had all self-loops": Fault(
-        "releases/test_lost_self_loops.py::test_a_false_proof_is_not_resumed[494818c6]",
+        "releases/test_lost_self_loops.py::test_a_false_proof_is_not_resumed[0.9.0]",
         Skip("checker.checkpoints.corrections.detectors.lost_self_loops", "may_affect", "False"),
     ),
     "omitted variables: nothing reads them": Fault(
