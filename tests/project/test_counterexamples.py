@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import difflib
 import functools
 from pathlib import Path
 
@@ -11,7 +12,7 @@ from dsmc.checker.api import Report, check
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
-from tests.support.common import MODELS, ROOT, VARIED_SPECS, jobs_of, small_jobs
+from tests.support.common import MODELS, VARIED_SPECS, jobs_of, small_jobs
 from tests.support.geometry import find_collisions
 from tests.support.headlines import list_undeclared_names
 from tests.support.laws.causes import confirm_report
@@ -35,6 +36,33 @@ def check_once(job: Job) -> Report:
     return reports[job.name]
 
 
+def assert_gallery_is_current(report: Report, spec: str, model: str) -> None:
+    made = golden.render_gallery(report, spec, model)
+    figures = made.keys() & golden.FIGURES.values()
+    paths = [*golden.FOLDER.glob(f"{spec}/{model}/*"), *figures]
+    kept = {path: path.read_text(encoding="utf-8") for path in paths}
+    assert made.keys() == kept.keys(), "run `make golden`"
+    changed = [place for place in made if made[place] != kept[place]]
+    assert not changed, "run `make golden`, and look at what changed"
+
+
+def assert_snapshots_are_current(report: Report, spec: str, model: str) -> None:
+    made = golden.render_snapshots(report, spec, model)
+    kept = {
+        heading: text
+        for heading, text in golden.read_snapshots(spec).items()
+        if heading.startswith(f"{model}/")
+    }
+    if made != kept:
+        difference = difflib.unified_diff(
+            golden.join_snapshots(kept).splitlines(keepends=True),
+            golden.join_snapshots(made).splitlines(keepends=True),
+            f"tests/golden/{spec}.txt, model {model}",
+            "now",
+        )
+        pytest.fail("run `make golden` if this is right:\n" + "".join(difference), pytrace=False)
+
+
 @pytest.mark.parametrize("job", JOBS)
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")
@@ -42,13 +70,8 @@ def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     assert not report.surprises  # so the model itself is no test of its own: see `tiers.py`
     assert not list_undeclared_names(report)
     assert not list_foreign_terms(report)
-    made = golden.counterexamples(report, f"{spec}/{name}")
-    figures = made.keys() & golden.FIGURES.values()
-    paths = [*golden.list_files(f"{spec}/{name}/*"), *figures]
-    kept = {path: path.read_text(encoding="utf-8") for path in paths}
-    assert made.keys() == kept.keys(), "run `make golden`"
-    changed = [place for place in made if made[place] != kept[place]]
-    assert not changed, "run `make golden`, and look at what changed"
+    assert_gallery_is_current(report, spec, name)
+    assert_snapshots_are_current(report, spec, name)
 
 
 @pytest.mark.not_in_ci(but=[*VARIED_SPECS, "cp_mistaken"])
@@ -66,7 +89,11 @@ def test_pictures_and_sentences_are_true(job: Job) -> None:
 
 def test_nothing_is_left_of_other_models() -> None:
     named = {(path.stem, job.name) for path in MODELS for job in jobs_of(path)}
-    kept = {(path.parent.name, path.name) for path in golden.list_files("*/*")}
+    kept = {(path.parent.name, path.name) for path in golden.FOLDER.glob("*/*")}
+    for path in golden.SNAPSHOTS.iterdir():
+        snapshots = golden.read_snapshots(path.stem)
+        assert path.read_text(encoding="utf-8") == golden.join_snapshots(snapshots), path
+        kept |= {(path.stem, heading.partition("/")[0]) for heading in snapshots}
     assert kept <= named, "run `make golden`"
 
 
@@ -96,5 +123,5 @@ def test_the_catalogue_of_models_is_current() -> None:
     ],
 )
 def test_a_bug_without_a_switch_has_its_cause(spec, cause):
-    (trace,) = (ROOT / "tests/golden" / spec).rglob("*.txt")
-    assert cause in trace.read_text(encoding="utf-8")
+    (trace,) = golden.read_snapshots(spec).values()
+    assert cause in trace

@@ -1,19 +1,21 @@
 """Regenerate the committed counterexamples: `python -m tests.support.golden [SPEC...]`.
 
-Each violated property of each model has a text trace, `tests/golden/SPEC/MODEL/PROPERTY.txt`.
-Those of the gallery are in `counterexamples/` instead, and are also stored as SVG, DOT and JSON.
+Each violated property of each model has a text trace in `tests/golden/SPEC.txt`, under the heading
+`== MODEL/PROPERTY ==`. Those of the gallery are files in `counterexamples/` instead, and are also
+stored as SVG, DOT and JSON.
 """
 
 from __future__ import annotations
 
 import argparse
+import re
 import shutil
 from pathlib import Path
 from typing import NamedTuple
 
 from click.testing import CliRunner
 
-from dsmc import cli
+from dsmc import Trace, cli
 from dsmc.checker.api import Report, check, load
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
@@ -27,6 +29,8 @@ FOLDER = ROOT / "counterexamples"
 SNAPSHOTS = ROOT / "tests/golden"
 INDEX = FOLDER / "README.md"
 FORMATS = ("txt", "svg", "dot", "json")
+#: The heading of a snapshot, with the blank lines around it.
+_HEADING = re.compile(r"\n?^== (\S+) ==\n\n", re.MULTILINE)
 
 #: The caption of each `SPEC/MODEL/PROPERTY` that is stored in every format.
 GALLERY = {
@@ -222,28 +226,53 @@ named specs.
 """
 
 
-def counterexamples(report: Report, model: str) -> dict[Path, str]:
-    """Render the files of a model (`SPEC/MODEL`)."""
-    found: dict[Path, str] = {}
-    for result in report.results:
-        if result.shown is not None and result.verdict is Verdict.VIOLATED and not result.reading:
-            entry = f"{model}/{result.name}"
-            folder, formats = (FOLDER, FORMATS) if entry in GALLERY else (SNAPSHOTS, ("txt",))
-            found |= {folder / f"{entry}.{f}": RENDERERS[f](result.shown) for f in formats}
-            if entry in FIGURES:
-                found[FIGURES[entry]] = result.shown.render("svg", "brief")
-    return found
+def _list_traces(report: Report) -> dict[str, Trace]:
+    return {
+        result.name: result.shown
+        for result in report.results
+        if result.shown is not None and result.verdict is Verdict.VIOLATED and not result.reading
+    }
+
+
+def render_gallery(report: Report, spec: str, model: str) -> dict[Path, str]:
+    """Render a model's files in the gallery, and its pictures in the README."""
+    files: dict[Path, str] = {}
+    for name, trace in _list_traces(report).items():
+        entry = f"{spec}/{model}/{name}"
+        if entry in GALLERY:
+            files |= {FOLDER / f"{entry}.{f}": RENDERERS[f](trace) for f in FORMATS}
+        if entry in FIGURES:
+            files[FIGURES[entry]] = trace.render("svg", "brief")
+    return files
+
+
+def render_snapshots(report: Report, spec: str, model: str) -> dict[str, str]:
+    """Render a model's traces that are not in the gallery, by their headings."""
+    return {
+        f"{model}/{name}": RENDERERS["txt"](trace)
+        for name, trace in _list_traces(report).items()
+        if f"{spec}/{model}/{name}" not in GALLERY
+    }
+
+
+def join_snapshots(snapshots: dict[str, str]) -> str:
+    """Put each trace under its heading, in alphabetical order."""
+    return "\n".join(f"== {heading} ==\n\n{text}" for heading, text in sorted(snapshots.items()))
+
+
+def read_snapshots(spec: str) -> dict[str, str]:
+    """Return the committed traces of a spec by their headings."""
+    path = SNAPSHOTS / f"{spec}.txt"
+    if not path.exists():
+        return {}
+    _, *parts = _HEADING.split(path.read_text(encoding="utf-8"))
+    return dict(zip(parts[::2], parts[1::2], strict=True))
 
 
 def may_be_violated(job: Job | Model) -> bool:
     """Where all is said to hold there are no counterexamples: such a model is a test itself."""
     named = [e.outcome for e in job.expectations if isinstance(e, ExpectProperty)]
     return "violated" in named or not any(isinstance(e, ExpectAll) for e in job.expectations)
-
-
-def list_files(pattern: str) -> list[Path]:
-    """List the gallery's files and the snapshots that match a pattern."""
-    return [path for folder in (FOLDER, SNAPSHOTS) for path in folder.glob(pattern)]
 
 
 def render_index() -> str:
@@ -282,15 +311,24 @@ def _locate_spec(spec: str) -> str:
     return MODELS[spec].relative_to(ROOT / "models").as_posix()
 
 
+def _remove_traces(spec: str) -> None:
+    (SNAPSHOTS / f"{spec}.txt").unlink(missing_ok=True)
+    if (FOLDER / spec).is_dir():
+        shutil.rmtree(FOLDER / spec)
+
+
 def regenerate(spec: str) -> None:
     """Check the models of a spec, then replace its counterexamples."""
-    files = {
-        path: text
-        for job in filter(may_be_violated, load(MODELS[spec]))
-        for path, text in counterexamples(check(job), f"{spec}/{job.name}").items()
-    }
-    for folder in list_files(spec):
-        shutil.rmtree(folder)
+    files: dict[Path, str] = {}
+    snapshots: dict[str, str] = {}
+    for job in filter(may_be_violated, load(MODELS[spec])):
+        report = check(job)
+        files |= render_gallery(report, spec, job.name)
+        snapshots |= render_snapshots(report, spec, job.name)
+    if snapshots:
+        files[SNAPSHOTS / f"{spec}.txt"] = join_snapshots(snapshots)
+
+    _remove_traces(spec)
     for path, text in files.items():
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text, encoding="utf-8")
@@ -310,9 +348,9 @@ def main() -> None:
     chosen = set(parser.parse_args().specs) or known
     if chosen - known:
         parser.error(f"unknown spec: {', '.join(sorted(chosen - known))}")
-    for folder in list_files("*"):
-        if folder.is_dir() and folder.name not in known:
-            shutil.rmtree(folder)
+    stored = {path.stem for path in (*FOLDER.glob("*/"), *SNAPSHOTS.glob("*.txt"))}
+    for spec in stored - known:
+        _remove_traces(spec)
     for spec in sorted(chosen):
         regenerate(spec)
     INDEX.write_text(render_index(), encoding="utf-8")
