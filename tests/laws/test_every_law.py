@@ -21,6 +21,7 @@ DISAGREEMENTS = [
     ("budget", "pin_with_prime"),
     ("tolerate", "tolerate_misconfigure"),
     ("tolerate", "pin_with_prime"),
+    ("tolerate", "tolerate_extra_property"),
     ("pin", "observer_pin"),
     ("prove", "prove_pin"),
     ("prove", "z3_untaken_choice"),

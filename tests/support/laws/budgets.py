@@ -7,11 +7,19 @@ from itertools import product
 
 from dsmc import Mistakes
 from dsmc.base.frozen import replace
-from dsmc.checker.api import check
+from dsmc.checker.api import check, check_with_readings
 from dsmc.frontend.typecheck.models import ExpectTolerance
+from dsmc.frontend.variants import derive
 from tests.support.laws.faults import FaultLine, join_lines, list_lines
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
-from tests.support.laws.subject import ORDINARY, PLAIN, get_verdict, identify, identify_all
+from tests.support.laws.subject import (
+    ORDINARY,
+    PLAIN,
+    get_verdict,
+    identify,
+    identify_all,
+    strip_model,
+)
 from tests.support.meaning.outcome import describe_rejection
 
 #: Every combination of budgets takes a plain check.
@@ -74,18 +82,32 @@ def tolerate(subject, _):
     for profile in data["properties"]:
         name = profile["name"]
         for point in profile["points"]:
+            faults = _unless_declared(point["faults"], lines)
             try:
-                plain = subject.check(faults=_unless_declared(point["faults"], lines))
+                if name in identities:
+                    verdict = get_verdict(subject.check(faults=faults), identities[name])
+                else:
+                    verdict = _decide_extra_property(subject, name, faults)
             except Mistakes as mistakes:
                 yield skip(describe_rejection(mistakes))
                 continue
-            verdict = get_verdict(plain, identities[name])
             if point["verdict"] != "unknown":
                 detail = f'{name} with "{point["faults"]}", checked at {point["checked_at"]}'
                 yield confirm(point["verdict"], verdict, detail)
             elif verdict != "unknown":
                 yield skip("no verdict to compare")
     yield _parse_pins(subject, data)
+
+
+def _decide_extra_property(subject, name, faults):
+    """Return the unreduced verdict on a property such as `p_never_stuck`, which a plain check lacks.
+
+    It is unknown if `p` does not hold with these faults, since nothing then decides it.
+    """
+    job = strip_model(subject.load(faults=faults))
+    report = check_with_readings(derive(job), PLAIN)
+    verdicts = {result.name: result.verdict.value for result in report.readings}
+    return verdicts.get(name, "unknown")
 
 
 def _unless_declared(faults, lines):
