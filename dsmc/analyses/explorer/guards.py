@@ -20,6 +20,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir.access import variables_in
 from dsmc.ir.evaluate import World, evaluate
 from dsmc.ir.faults import CASCADE, DRIFT, MISCONFIGURE
+from dsmc.ir.marks import find_receipt
 from dsmc.ir.ops import Op, RangeError
 from dsmc.ir.show import show, show_message
 from dsmc.ir.system import Action, Construct, Kind, Origin, Purpose, System, Variant
@@ -102,7 +103,7 @@ def _is_listed(action: Action) -> bool:
         map(_is_library_code, x.conjuncts(action.guard))
     ):
         return False
-    return not ((origin.fault or _only_collects(action)) and find_receipt(action))
+    return not ((origin.fault or _only_collects(action)) and _find_input(action))
 
 
 def _only_collects(action: Action) -> bool:
@@ -143,9 +144,7 @@ def _explain_action(
         if _is_enabled(action, names, enabled):
             continue
         if all(decide(test, world, names) for test in position_tests):
-            is_empty_queue = find_receipt(action) and not _find_message(
-                system, world, action, names
-            )
+            is_empty_queue = _find_input(action) and not _find_message(system, world, action, names)
             yield DisabledStep(
                 _name_step(system, world, action, names),
                 _explain_guard(system, world, action, names),
@@ -172,7 +171,7 @@ def _list_without_arguments(
         titles = {role.first + node: origin.title for node in idle}
 
     conjuncts = [_make_conjunct(_explain_no_arguments(system, action), value=False)]
-    lacks_message = find_receipt(action) is not None
+    lacks_message = _find_input(action) is not None
     for lane, title in titles.items():
         yield DisabledStep(
             StepName(lane, title, origin.span), conjuncts, lacks_message=lacks_message
@@ -226,7 +225,7 @@ def _count_missing(action: Action, test: x.Expr, world: World, names: Names) -> 
     """Say how many senders a quorum has yet to hear. Its test counts the message that the step takes."""
     assert isinstance(test, x.Apply)
     counted, needed = (evaluate(side, world, names) for side in test.args)
-    missing = needed - counted + (1 if find_receipt(action) else 0)
+    missing = needed - counted + (1 if _find_input(action) else 0)
     messages = "message" if missing == 1 else "messages"
     return _make_conjunct(f"needs {missing} more {messages} for its quorum", value=False)
 
@@ -364,7 +363,7 @@ def _describe_implicit(system: System, origin: Origin, part: x.Expr) -> str:
 
 def _find_message(system: System, world: World, action: Action, names: Names) -> str:
     """Return the title of a step that takes a known message, and otherwise nothing."""
-    if receipt := find_receipt(action):
+    if receipt := _find_input(action):
         with suppress(RangeError, KeyError):  # the body computes the message
             sender, _, message = (evaluate(arg, world, names) for arg in receipt.args)
             _, _, content = receipt.args
@@ -383,15 +382,12 @@ def _write_title(action: Action, names: Names) -> str:
     return f"{origin.title} ({arguments})" if arguments else origin.title
 
 
-def find_receipt(action: Action) -> s.Mark | None:
-    """Return the step's own receipt. One after a send is forged, or that of a synchronous receiver."""
+def _find_input(action: Action) -> s.Mark | None:
+    """Return the receipt of a handler, of its copy for a slow node, or of a fault."""
     is_slow_copy = Variant.SLOW in action.origin.variants
     if action.origin.kind not in (Kind.HANDLER, Kind.FAULT) and not is_slow_copy:
         return None
-    kinds = ("receive",) if action.origin.is_forgery else ("send", "receive")
-    marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
-    first = next((mark for mark in marks if mark.kind in kinds), None)
-    return first if first and first.kind == "receive" else None
+    return find_receipt(action)
 
 
 def _make_conjunct(text: str, value: bool | None, why: Iterable[str] = ()) -> Data:

@@ -15,9 +15,9 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from dsmc.base.source import Span
-from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import stmt as s
 from dsmc.ir.faults import CORRUPT, FAULTS, Trait
+from dsmc.ir.marks import list_message_kinds
 from dsmc.ir.names import FROM, SELF
 from dsmc.ir.protocol import Fault
 from dsmc.ir.system import Action, Fairness, Origin, Variant
@@ -56,10 +56,10 @@ def _may_keep_taking(action: Action, faults: Sequence[Fault]) -> bool:
     return not is_permanent and any(line.limit is None for line in lines)
 
 
-def _list_taken_kinds(action: Action) -> set[str]:
+def _list_taken_kinds(action: Action) -> frozenset[str]:
     """A loss does not count. It has no effect, so the delivery before it can remove the message."""
     event = "lose" if action.origin.fault == CORRUPT else "receive"
-    return {told_kind(statement, event) for statement in s.walk(action.body)} - {""}
+    return list_message_kinds(action.body, event)
 
 
 def _differ_in_constraints(takers: Sequence[Action]) -> bool:

@@ -18,7 +18,6 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import as_node
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.inspection import find_received_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.scheduling import starting_of
 from dsmc.frontend.lower.scratch import list_outer_statements
@@ -28,6 +27,7 @@ from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import apply, conj, disj, exists, me, read
 from dsmc.ir.joining import ends_of, is_in
+from dsmc.ir.marks import find_received_kind
 from dsmc.ir.names import FROM, MESSAGE, ON_START, SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, MessageDecl, NetworkKind, Program, Step

@@ -25,7 +25,6 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.build import as_node, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
-from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import build_trial, declare_passed
@@ -34,6 +33,7 @@ from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import any_of, assign, build_head, conj, internal, ranging, read
 from dsmc.ir.fresh import Fresh
+from dsmc.ir.marks import list_message_kinds
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Action, Fairness, Purpose, Temporal, Variable, map_action
@@ -165,7 +165,7 @@ def _is_own(move: s.Assign, action: Action) -> bool:
 
 def _find_receipts(action: Action, counter: Variable, steps: list[Action]) -> list[s.Assign]:
     """The moves in which a thread may receive a message without satisfying its constraint."""
-    receives = any(told_kind(statement, "receive") for statement in s.walk(action.body))
+    receives = bool(list_message_kinds(action.body, "receive"))
     if not receives or action.origin.is_interrupted:
         return []
     moves = _list_moves(action, counter)

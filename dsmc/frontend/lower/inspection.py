@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.ops import Op
@@ -30,14 +29,6 @@ def find_direction(assignment: s.Assign) -> Op | None:
 def are_monotonic(assignments: Iterable[s.Assign]) -> bool:
     """Return whether the assignments all count up, or all count down."""
     return set(map(find_direction, assignments)) in ({Op.ADD}, {Op.SUB})
-
-
-def find_received_kind(statements: Iterable[s.Statement]) -> str:
-    """Return the kind of the first message that lowered code receives, or "" if there is none."""
-    for statement in statements:
-        if kind := told_kind(statement, "receive"):
-            return kind
-    return ""
 
 
 def find_synchronous_kinds(program: Program) -> set[str]:

@@ -17,8 +17,8 @@ from dsmc.ir import system as y
 from dsmc.ir.access import looked_at
 from dsmc.ir.build import conj
 from dsmc.ir.faults import DELAY, DRIFT
+from dsmc.ir.marks import has_mark
 from dsmc.ir.traversal import map_blocks, remove_assignments
-from dsmc.reduce.protocol.formulas import has_mark
 from dsmc.reduce.protocol.instant import match_renumbering
 
 

@@ -27,11 +27,12 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.build import conj, exists, fields_of, narrowed, read, status_of
 from dsmc.ir.faults import DRIFT, PAUSE, SLOW
+from dsmc.ir.marks import has_mark
 from dsmc.ir.names import own
 from dsmc.ir.simplify import simplify
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.protocol.branches import join_branches
-from dsmc.reduce.protocol.formulas import evaluated, has_mark
+from dsmc.reduce.protocol.formulas import evaluated
 from dsmc.reduce.protocol.instant import CallChannels, Instant
 from dsmc.reduce.protocol.local import Process, is_forced
 from dsmc.reduce.protocol.network import Network, Route, Step

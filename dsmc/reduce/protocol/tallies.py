@@ -42,13 +42,14 @@ from dsmc.ir.access import reads
 from dsmc.ir.build import any_of, assign, conj, default, internal, me, picks, read
 from dsmc.ir.channels import Take, classify_write, is_queued
 from dsmc.ir.faults import BYZANTINE
+from dsmc.ir.marks import has_mark
 from dsmc.ir.names import FROM, SELF, own
 from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.ir.traversal import list_assignments, map_blocks
 from dsmc.reduce.declined import Remedy, decline
 from dsmc.reduce.errors import RangeErrors
-from dsmc.reduce.protocol.formulas import NONE, SOME, evaluated, has_mark, inline_aliases, unbound
+from dsmc.reduce.protocol.formulas import NONE, SOME, evaluated, inline_aliases, unbound
 from dsmc.reduce.protocol.network import Network, Route, Step, without_drop
 from dsmc.reduce.protocol.step_proofs import never_ends_in
 

@@ -15,9 +15,10 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.build import me
+from dsmc.ir.marks import has_mark
 from dsmc.ir.names import SELF
 from dsmc.reduce.declined import Remedy, decline
-from dsmc.reduce.protocol.formulas import has_mark, rewrite
+from dsmc.reduce.protocol.formulas import rewrite
 from dsmc.reduce.protocol.network import Network, Step
 
 

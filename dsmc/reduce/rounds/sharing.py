@@ -43,12 +43,13 @@ from dsmc.ir.build import (
 )
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.labels import label_variable
+from dsmc.ir.marks import has_mark
 from dsmc.ir.names import SELF
 from dsmc.ir.ops import Op
 from dsmc.ir.simplify import simplify
 from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.dead import followed_by
-from dsmc.reduce.protocol.formulas import evaluated, has_mark, inline_aliases
+from dsmc.reduce.protocol.formulas import evaluated, inline_aliases
 from dsmc.reduce.protocol.network import Network, Route, Step
 from dsmc.reduce.symmetry.observed import narrow
 from dsmc.reduce.unobserved import without_drops

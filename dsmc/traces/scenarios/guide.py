@@ -23,6 +23,7 @@ from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, internal, read
 from dsmc.ir.faults import STOPPING, THROWING
 from dsmc.ir.flow import count_on_longest_path
+from dsmc.ir.marks import find_receipt, has_mark
 from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.selections import build_fit
@@ -242,20 +243,16 @@ def _is_part(line: y.Take) -> bool:
     return is_crash or line.sort == "message"
 
 
-def _list_marks(action: y.Action, *kinds: str) -> list[s.Mark]:
-    return [mark for mark in s.walk(action.body) if isinstance(mark, s.Mark) and mark.kind in kinds]
-
-
 def _may_be_fault(action: y.Action) -> bool:
     origin = action.origin
-    return bool(origin.fault or origin.component_fault or _list_marks(action, *STOPPING, *THROWING))
+    return bool(
+        origin.fault or origin.component_fault or has_mark(action.body, *STOPPING, *THROWING)
+    )
 
 
 def _begins_with_receipt(action: y.Action) -> bool:
     """Is the first part of each step the receipt that begins it? No further line can match that."""
-    marks = _list_marks(action, "send", "receive")
-    is_first = bool(marks) and marks[0].kind == "receive" and marks[0] in action.body
-    return is_first or action.origin.is_forgery
+    return find_receipt(action) in action.body or action.origin.is_forgery
 
 
 def _marks_part(statement: s.Statement) -> bool:

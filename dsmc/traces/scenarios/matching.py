@@ -29,6 +29,7 @@ from dsmc.ir.faults import (
     list_stopped_roles,
     restrict_cut,
 )
+from dsmc.ir.marks import has_mark
 from dsmc.ir.names import HOST, SELF
 from dsmc.ir.selections import fits
 from dsmc.ir.simplify import simplify
@@ -94,16 +95,12 @@ def find_matches(
 
 def list_beginning_actions(system: y.System, line: y.Take) -> list[y.Action]:
     """Return the actions of which `find_matches` may yield a step, whatever the previous line is."""
-
-    def has_mark(action: y.Action, *kinds: str) -> bool:
-        return any(isinstance(st, s.Mark) and st.kind in kinds for st in s.walk(action.body))
-
     if line.sort == "message":
-        return [action for action in system.actions if has_mark(action, "receive")]
+        return [action for action in system.actions if has_mark(action.body, "receive")]
     if (line.sort, line.name) == ("fault", "fault"):
         return list(system.actions)
     inner = STOPPING if line.sort == "fault" and line.name in ("crash", "outage") else ()
-    return [a for a in system.actions if may_fit(line, a) or has_mark(a, *inner)]
+    return [a for a in system.actions if may_fit(line, a) or has_mark(a.body, *inner)]
 
 
 def continue_step(system: y.System, remainder: Remainder, line: y.Take) -> Iterator[Remainder]:

@@ -9,10 +9,10 @@ from dsmc.analyses.testgen.tester import PERFORMABLE
 from dsmc.analyses.testgen.vocabulary import Vocabulary, find_role
 from dsmc.base.diagnostics import Mistakes, Problems
 from dsmc.checker.inputs.fault_lines import FaultLine
-from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir.marks import list_message_kinds, told_kind
 from dsmc.ir.protocol import Program
 
 
@@ -30,7 +30,7 @@ def check_faults(lines: Sequence[FaultLine]) -> None:
 
 def check_start_blocks(program: Program, system: y.System, names: Vocabulary) -> None:
     """Raise `Mistakes` for each message that a node with code would handle within the initial state."""
-    received = {told_kind(statement, "receive") for statement in s.walk(system.init)}
+    received = list_message_kinds(system.init, "receive")
     problems = Problems()
     for code in program.codes:
         patterns = [handler.pattern for handler in code.handlers]

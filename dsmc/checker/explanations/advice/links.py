@@ -10,10 +10,10 @@ from collections.abc import Iterator, Sequence
 
 from dsmc.checker.explanations.state_parts import Link, StatePart
 from dsmc.checker.options import Report
-from dsmc.checker.plan.variants.approximations import list_kinds
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.repetition import list_repeated_kinds
 from dsmc.ir.faults import FAULTS
+from dsmc.ir.marks import list_message_kinds
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import System
 from dsmc.traces.runs.alike import find_queued_kinds
@@ -59,7 +59,7 @@ def _add_neighbours(system: System, kinds: frozenset[str]) -> frozenset[str]:
 
 def _list_links(system: System, kind: str) -> set[Link]:
     """Return the links from each role that sends a kind of message to each that receives it."""
-    senders = {a.origin.role for a in system.actions if kind in list_kinds(a, "send")}
+    senders = {a.origin.role for a in system.actions if kind in list_message_kinds(a.body, "send")}
     receivers = {a.origin.role for a in system.actions if a.origin.receives == kind}
     return {Link(sender, receiver) for sender in senders for receiver in receivers}
 

@@ -17,9 +17,9 @@ from dsmc.checker.review.hazards.timelock import list_ticks
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.lower.deadlines import complete_guard
-from dsmc.frontend.lower.network.wire import told_kind
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
+from dsmc.ir.marks import told_kind
 from dsmc.ir.protocol import Program
 
 

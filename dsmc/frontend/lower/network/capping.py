@@ -19,7 +19,6 @@ from collections.abc import Callable, Iterator
 from dsmc.base.frozen import Frozen, replace
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.faults.copies import ends_with_copies, has_fewer_copies
-from dsmc.frontend.lower.inspection import find_received_kind
 from dsmc.frontend.lower.stuttering import always_writes
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -36,6 +35,7 @@ from dsmc.ir.channels import (
     is_queued,
 )
 from dsmc.ir.fresh import Fresh, code_of
+from dsmc.ir.marks import find_received_kind
 from dsmc.ir.names import FROM, PLACE, TO, own, set_apart
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Channel, NetworkKind, Program
