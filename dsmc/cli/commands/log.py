@@ -5,7 +5,6 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from pathlib import Path
-from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import click
@@ -25,7 +24,7 @@ from dsmc.cli.options import (
     or_mistakes,
     single_option,
 )
-from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_traces
+from dsmc.cli.pictures import TRACE_FORMAT, Pictures, write_job_traces
 from dsmc.cli.process.facts import keep
 from dsmc.cli.process.json_output import print_json
 from dsmc.cli.viewing import Page, page_options
@@ -174,10 +173,6 @@ def check(
 
 def write_pictures(job: Job, report: LogReport, folder: Path, extensions: Sequence[str]) -> str:
     """Write the run up to the unexplained line and each violation, and return the file names."""
-    traces = [
-        report.trace,
-        *(violation.trace for violation in report.violations),
-    ]
-    results = [SimpleNamespace(shown=trace) for trace in traces]
-    as_report = SimpleNamespace(job=job, system=SimpleNamespace(title=report.spec), results=results)
-    return write_traces(as_report, folder, None, extensions)
+    traces = [report.trace, *(violation.trace for violation in report.violations)]
+    shown = [trace for trace in traces if trace is not None]
+    return write_job_traces(job, report.spec, shown, folder, extensions=extensions)
