@@ -13,6 +13,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import NamedTuple
 
+from dsmc.base.graphs import find_reachable
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
@@ -62,13 +63,13 @@ def list_repeated_kinds(program: Program, known: Collection[str] = ()) -> frozen
         repeated |= _list_sent_kinds(walk_with_calls(code.body, procs))
 
     handlers = [handler for code in program.codes for handler in _list_handlers(code)]
-    size = 0
-    while len(repeated) > size:  # until a fixed point
-        size = len(repeated)
+
+    def list_replies(received: str) -> Iterator[str]:
         for kind, body in handlers:
-            if kind in repeated:
-                repeated |= _list_sent_kinds(walk_with_calls(body, procs))
-    return frozenset(repeated)
+            if kind == received:
+                yield from _list_sent_kinds(walk_with_calls(body, procs))
+
+    return frozenset(find_reachable(repeated, list_replies))
 
 
 def _list_repeated_code(program: Program) -> Iterator[_RepeatedCode]:

@@ -6,6 +6,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
+from dsmc.base.graphs import find_reachable
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -65,12 +66,7 @@ def _find_value_sources(run: Execution, watched: set[str]) -> set[str]:
         for target, sources in _list_flows(run.system, action):
             flows[target] |= sources
 
-    reached: set[str] = set()
-    waiting = set(watched)
-    while waiting:
-        reached |= waiting
-        waiting = {source for name in waiting for source in flows[name]} - reached
-    return reached
+    return find_reachable(watched, flows.__getitem__)
 
 
 def _list_flows(system: y.System, action: y.Action) -> Iterator[tuple[str, set[str]]]:

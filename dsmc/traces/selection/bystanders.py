@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from dsmc.base.graphs import find_reachable
 from dsmc.traces.record.components import is_operation
 from dsmc.traces.record.data import Message, TraceData
 from dsmc.traces.record.graph import UNRELATED
@@ -37,8 +38,7 @@ def find_bystanders(trace: TraceData, kept: Collection[int]) -> set[int]:
 
     # Every other arrow into a drawn lane must start at one.
     messages = [m for m in messages if m.ended not in askers]
-    while senders := {m.source for m in messages if m.receiver in needed} - needed:
-        needed |= senders
+    needed = find_reachable(needed, lambda lane: (m.source for m in messages if m.receiver == lane))
 
     bystanders = {step.number for step in steps if step.lane not in needed}
     return bystanders | {number for number, asker in askers.items() if asker not in needed}

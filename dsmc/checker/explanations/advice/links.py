@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from dsmc.base.graphs import find_reachable
 from dsmc.checker.explanations.state_parts import Link, StatePart
 from dsmc.checker.options import Report
 from dsmc.frontend.compile import unchosen
@@ -49,12 +50,11 @@ def _may_be_synchronous(program: Program, kind: str) -> bool:
 def _add_neighbours(system: System, kinds: frozenset[str]) -> frozenset[str]:
     """Add the kinds that share a link with these. A synchronous message would overtake them."""
     links = {kind: _list_links(system, kind) for kind in find_queued_kinds(system)}
-    size = 0
-    while len(kinds) > size:  # until a fixed point
-        size = len(kinds)
-        used = {link for kind in kinds for link in links[kind]}
-        kinds |= {kind for kind in links if links[kind] & used}
-    return kinds
+
+    def list_neighbours(kind: str) -> list[str]:
+        return [other for other in links if links[other] & links[kind]]
+
+    return frozenset(find_reachable(kinds, list_neighbours))
 
 
 def _list_links(system: System, kind: str) -> set[Link]:

@@ -7,6 +7,7 @@ from itertools import islice
 
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.frozen import Node
+from dsmc.base.graphs import find_reachable
 from dsmc.checker.options import Report
 from dsmc.checker.review.walks import walk_by_action
 from dsmc.frontend.compile import unchosen
@@ -81,17 +82,16 @@ def find_bounds(job: Job) -> set[str]:
     }
     nodes = (node for item in items for node in inside(item))
     parts = (getattr(node, field, None) for node in nodes for field in _BOUNDING)
-    pending = [part for part in parts if isinstance(part, Node)]
+    direct = {name for part in parts if isinstance(part, Node) for name in _list_identifiers(part)}
 
     # A constant or type in a bound makes the names in its definition bounds too.
-    bounds: set[str] = set()
-    while pending:
-        names = {
-            node.text for node in inside(pending.pop()) if isinstance(node, ast.Ident)
-        } - bounds
-        bounds |= names
-        pending += (aliases[name] for name in names & aliases.keys())
-    return bounds
+    return find_reachable(
+        direct, lambda name: _list_identifiers(aliases[name]) if name in aliases else ()
+    )
+
+
+def _list_identifiers(code: Node) -> set[str]:
+    return {node.text for node in inside(code) if isinstance(node, ast.Ident)}
 
 
 def _count_abandoned(request: MessageDecl, state: Mapping[str, t.Value]) -> int:
