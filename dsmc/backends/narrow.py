@@ -43,7 +43,7 @@ def _get_stagings(_: Action) -> dict[object, Staged]:
 
 
 def _stage(action: Action, system: System) -> Staged:
-    functions = {f.name: f for f in system.functions}
+    functions = system.functions_by_name
     action = _required(replace(action, body=narrow(action.body, system)))
     if system.tries_all or not action.params or not _is_free(action, functions):
         return Staged(x.TRUE, action)
@@ -71,7 +71,7 @@ def _required(action: Action) -> Action:
 
 def narrow(block: s.Block, system: System) -> s.Block:
     """The block with narrow ranges of picks."""
-    return block if system.tries_all else _picks(block, {f.name: f for f in system.functions})
+    return block if system.tries_all else _picks(block, system.functions_by_name)
 
 
 def _picks(block: s.Block, functions: Functions) -> s.Block:

@@ -62,7 +62,7 @@ def _list_recovered(program: Program, code: RoleCode, history: History) -> Itera
 
 def _can_catch_up(program: Program, code: RoleCode, rows: x.Expr) -> bool:
     procs = {proc.name: proc for proc in program.procs}
-    stored = looked_at([rows], {function.name: function for function in program.functions})
+    stored = looked_at([rows], program.functions_by_name)
     bodies = [handler.body for handler in code.handlers] + [
         process.body for process in code.processes
     ]

@@ -37,7 +37,7 @@ def list_resent_kinds(program: Program) -> frozenset[str]:
     excludes a retry with a counter, and a heartbeat that sets a flag until it is answered.
     """
     procs = {proc.name: proc for proc in program.procs}
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     kinds: set[str] = set()
     for code in _list_repeated_code(program):
         statements = list(_walk_unanswered(code.body, procs))

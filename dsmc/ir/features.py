@@ -134,7 +134,7 @@ def _find_in_properties(program: Program) -> Iterator[str]:
 
     if uses_enabled(conditions):
         yield "enabled"
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     if includes_network(looked_at(conditions, functions)):
         yield "network"
 

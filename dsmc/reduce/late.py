@@ -85,7 +85,7 @@ class Unnoticed:
     """Recognises the steps that remove a message whose presence no step or property can observe."""
 
     def __init__(self, system: y.System) -> None:
-        self._functions: Functions = {f.name: f for f in system.functions}
+        self._functions: Functions = system.functions_by_name
         self._taking = taking(system)
         self._fired = {n for p in system.properties if isinstance(p, y.Fires) for n in p.actions}
         budgets = y.Purpose.BUDGET.select(system.variables).values()

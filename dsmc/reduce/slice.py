@@ -123,7 +123,7 @@ class _Slicer:
     ) -> None:
         self._system, self._may_fail = system, may_fail
         self._is_fair, self._drops_tests = is_fair, drops_tests
-        self._functions = {f.name: f for f in system.functions}
+        self._functions = system.functions_by_name
         self._safe = safe | taking(system)
         self.relevant = variables_in(list_conditions(system))
         size = -1
@@ -204,7 +204,7 @@ def _prove_safe(system: y.System, relevant: set[str]) -> frozenset[s.Statement]:
     from dsmc.smt.abstraction import Prover
     from dsmc.smt.interrupts import heeded
 
-    functions = {f.name: f for f in system.functions}
+    functions = system.functions_by_name
     prover, safe, unsafe = Prover(system), set[s.Statement](), set(s.walk(system.init))
     with heeded():
         for action in system.actions:

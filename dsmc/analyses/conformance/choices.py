@@ -210,7 +210,7 @@ class Choices:
 
     def _inspect_expressions(self, system: y.System, roots: Iterable[x.Expr]) -> None:
         """Record each way in which some expressions, or their parts, copy or use a wide value."""
-        functions = {function.name: function for function in system.functions}
+        functions = system.functions_by_name
         message_types = {t.parts(system.variable(name).type)[0] for name in system.channels}
         for e in chain.from_iterable(map(x.walk, roots)):
             match e:

@@ -133,7 +133,7 @@ class _Slicer:
         self._system = system
         self._action = action
         self._private = private
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         self._ghosts = {v.name for v in system.variables if v.storage is Storage.GHOST}
         self._budgets = Purpose.BUDGET.select(system.variables)
 

@@ -62,7 +62,7 @@ def _remove_hiding(parsed: Parsed) -> Parsed:
 
 def _called(program: Program) -> tuple[Function, ...]:
     """The functions that code calls, also through others: those of properties alone are not changed."""
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     names = list(_calls((program.codes, program.procs, program.actions, program.starts)))
     found: dict[str, Function] = {}
     for name in names:

@@ -91,7 +91,7 @@ class Guards:
         program = names.program
         self._program = program
         self._names = names
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         self._procs = {proc.name: proc for proc in program.procs}
         self._tested = {
             (role, name)

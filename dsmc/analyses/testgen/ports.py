@@ -101,7 +101,7 @@ class PortMarker:
     ) -> None:
         self._make_mark = make_mark
         self._original = {proc.name: proc for proc in program.procs}
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         #: The places of role members. Only the statements of a component's member have the same one.
         self._members = {
             member.span

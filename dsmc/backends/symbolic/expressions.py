@@ -69,7 +69,7 @@ class Expressions:
         self._few = str(few)
         self.namespace: dict[str, Any] = {}
         self._observe = observe
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         self._variables = {variable.name: n for n, variable in enumerate(system.variables)}
         self._names: dict[tuple[str, object], str] = {}
 

@@ -36,7 +36,7 @@ class Flow:
     def __init__(self, system: System, narrow: int, few: int) -> None:
         self._narrow = narrow
         self._few = few
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         #: The most integers of a type that never holds terms.
         self.termless = narrow
         self.variables: set[str] = set()
@@ -127,6 +127,6 @@ def find_unused_after_init(system: System) -> frozenset[str]:
     used = list_conditions(system)
     for action in system.actions:
         used += (*head_of(action), *s.all_exprs(action.body))
-    read = looked_at(used, {function.name: function for function in system.functions})
+    read = looked_at(used, system.functions_by_name)
     written = (s.assigned(action.body) for action in system.actions)
     return frozenset(variable.name for variable in system.variables).difference(read, *written)

@@ -18,7 +18,7 @@ def audit_law(system: System, law: Law) -> dict[str, Value] | None:
     """Return values for which a law is false or undefined, or None if it passes all random cases."""
     random = Random(0)  # noqa: S311
     premise = make_premise(law)
-    world = World({function.name: function for function in system.functions})
+    world = World(system.functions_by_name)
     for _ in range(_CASES):
         values = {param.name: draw_value(param.type, random) for param in law.params}
         try:

@@ -75,7 +75,7 @@ def _was_punctuality_inferred(program: Program) -> bool:
     if Purpose.SETTING.select(program.variables):
         return False  # only the declared value of a misconfigured constant counted
 
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     for code in procs(program).codes:
         first_node = next(iter(t.values(code.role)), None)
         for thread in code.processes:

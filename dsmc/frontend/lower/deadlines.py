@@ -176,7 +176,7 @@ def _ignore_start(program: Program, action: Action) -> Action:
         return action
     role = next(role for role in program.roles if role.name == action.origin.role)
     pending = read(starting_of(role), me(role))
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     facts = NO_FACTS.union(*(facts_of(param.where, True) for param in action.params))
     declared = {v.name for v in program.variables if v.storage is not Storage.INTERNAL}
     uninitialised = declared & s.assigned(start.body)

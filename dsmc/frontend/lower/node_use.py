@@ -40,7 +40,7 @@ class _UseFinder:
     """Searches expressions, and the functions that they call, for the first use of a node."""
 
     def __init__(self, program: Program) -> None:
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         self._settings = Purpose.SETTING.select(program.variables)
         #: Each function and parameter that the search has entered. A recursive call adds no use.
         self._entered: set[tuple[str, str]] = set()

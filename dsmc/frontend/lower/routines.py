@@ -99,7 +99,7 @@ class Routines:
         self.all = [Routine(None, a.body, tuple(head_of(a))) for a in program.actions]
         for code in program.codes:
             self.all += _list_routines(code)
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         self._synchronous = find_synchronous_kinds(program)
         self._program = program
 

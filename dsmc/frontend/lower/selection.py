@@ -81,7 +81,7 @@ def _lower_with_mappings(program: Program, run_passes: Callable[[Program], Progr
     unselected = {abstraction.property for abstraction in program.abstractions}
     unselected -= {prop.name for prop in program.properties}
     complete = lower_with(unselected)
-    functions = {function.name: function for function in complete.functions}
+    functions = complete.functions_by_name
     may_fail = set()
     for observer in complete.observers:
         if observer.refines and not all(total(e, functions) for e in observer.refines.values):

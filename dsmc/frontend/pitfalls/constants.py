@@ -21,7 +21,7 @@ from dsmc.ir.total import Functions
 
 def check_conditions(program: Program) -> Iterator[Diagnostic]:
     """Warn of costly conditions in the code of roles. Needs: no procedures."""
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     for code in program.codes:
         guards = [action.when for action in code.actions]
         guards += [handler.when for handler in code.handlers]

@@ -72,7 +72,7 @@ class DependenceFlow(Flow[Dependence | str], ABC):
         super().__init__()
         #: Each dependence that a variable of the spec's roles has at some point.
         self.stored: set[Dependence] = set()
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         self._in_components = {v.name for v in program.variables if is_prelude(v.span.source)}
         self._constants: dict[str, Value] = {}
         #: The blocks and statements that are being followed, by depth.

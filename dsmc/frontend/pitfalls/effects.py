@@ -34,7 +34,7 @@ def check_crash_writes(program: Program, code: RoleCode) -> Iterator[Diagnostic]
     if not in_hooks:
         return
     lost = _find_lost_variables(program, code)
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     other_code = (*code.start, *list_routine_bodies(code), *(hook.body for hook in code.on_restart))
     used_elsewhere = {statement.span for block in other_code for statement in s.walk(block)}
 

@@ -115,7 +115,7 @@ def _reads_internals(program: Program) -> bool:
     of_hooks = {instance.span for instance in program.instances}  # they have the place of the `use`
     written = [e for e in parts if is_written_by_user(e.span.source) and e.span not in of_hooks]
 
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     read = set(looked_at(written, functions))
     hidden = {variable.name for variable in list_database_variables(program) if variable.is_hidden}
     return not hidden.isdisjoint(read)

@@ -65,7 +65,7 @@ def _find_abandoned(program: Program, code: RoleCode, history: str) -> Iterator[
         if action.timeout:
             set_by_timeouts |= s.assigned(action.body)
 
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     handlers: tuple[Handler | QuorumHandler, ...] = (*code.handlers, *code.quorum_handlers)
     for handler in handlers:
         tests = [handler.when, *handler.pattern.expressions, *_list_tests(handler.body)]

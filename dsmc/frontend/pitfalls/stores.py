@@ -59,7 +59,7 @@ def _check_direct_writes(written: Program, store: str) -> Iterator[Diagnostic]:
 
 def _check_version_reads(written: Program, store: str) -> Iterator[Diagnostic]:
     """Warn of the properties that read a version of a store that keeps none."""
-    functions = {function.name: function for function in written.functions}
+    functions = written.functions_by_name
     versions = {f"{store}.revision", f"{store}.written_at"}
     for prop in written.properties:
         if versions.intersection(looked_at(of_property(prop), functions)):

@@ -60,7 +60,7 @@ def build_caching_machine(machine: PythonMachine) -> PythonMachine:
 
 def _cache_decider(machine: PythonMachine, number: int) -> Callable[[Sequence[State]], int]:
     """Wrap the test of a state property, so that it skips values of its variables that have passed."""
-    functions = {function.name: function for function in machine.system.functions}
+    functions = machine.system.functions_by_name
     variables_read = looked_at(of_property(machine.system.properties[number]), functions)
     find_uncached = machine.state_deciders[number]
     passed: set[tuple[t.Value, ...]] = set()

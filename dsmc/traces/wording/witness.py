@@ -185,7 +185,7 @@ def _describe_conditions(
 
 def _drop_trivial(system: y.System, conditions: Sequence[Condition]) -> Sequence[Condition]:
     """Conditions on bound names alone, and that nodes are up, say nothing if there are others."""
-    functions = {function.name: function for function in system.functions}
+    functions = system.functions_by_name
     status = y.Purpose.STATUS.select(system.variables).keys()
     kept = []
     for condition in conditions:

@@ -605,7 +605,7 @@ def _list_lines(script: Script, index: int) -> list[Line]:
 
 def _find_noticed_actions(system: System, owned: set[str]) -> set[int]:
     """Return the actions that use the `owned` variables of an id, or that write what a property reads."""
-    functions = {function.name: function for function in system.functions}
+    functions = system.functions_by_name
     judged = [prop.expr for prop in system.properties if isinstance(prop, Invariant | Transition)]
     watched = {*owned, *looked_at(judged, functions)}
 

@@ -52,7 +52,7 @@ class Sharing:
     def __init__(self, system: y.System, id_type: t.Type) -> None:
         self._system = system
         self.id_type = id_type
-        self._functions = {function.name: function for function in system.functions}
+        self._functions = system.functions_by_name
         self._variables = {variable.name: variable for variable in system.variables}
         steps = locate_steps(system)
         counters = {}

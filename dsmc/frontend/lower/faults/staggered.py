@@ -131,7 +131,7 @@ def suspend_properties(program: Program) -> Program:
     One that reads nothing which the last step assigns stays as it is, since that step leaves the same values.
     """
     is_under_way = has_early_node(Purpose.OUTAGE.select(program.variables).values())
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     assigned: set[str] = set()
     for action in program.actions:
         if action.origin.construct is Construct.OUTAGE_END:

@@ -37,7 +37,7 @@ class Spins:
     def __init__(self, graph: Graph, urgent: _Steps, program: Program) -> None:
         self._graph = graph
         self._urgent = urgent
-        self._functions = {function.name: function for function in program.functions}
+        self._functions = program.functions_by_name
         self._synchronous = find_synchronous_kinds(program)
         self._timers = {name for name in graph.stored if graph.hidden.get(name) is Purpose.TIMER}
 

@@ -39,7 +39,7 @@ def specialise(program: Program) -> Program:
     """Fold the code that depends on hidden variables with few values."""
     if not (program.specialises and SPECIALISED_CODE.applies(program)):
         return program
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     values = PossibleValues(program.variables, functions)
     initialisation = _Code(x.TRUE, program.init)
     steps = [_Code(action.guard, action.body) for action in program.actions]

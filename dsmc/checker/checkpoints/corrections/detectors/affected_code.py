@@ -47,7 +47,7 @@ def may_miss_constant_condition(job: Job, _: System) -> bool:
     turn off a `sleep` or `timeout after`.
     """
     program = inline_procs(unchosen(job))
-    functions = {function.name: function for function in program.functions}
+    functions = program.functions_by_name
     for code in program.codes:
         threads = [simplify_block(process.body) for process in code.processes]
         for body in (*threads, *(simplify_block(action.body) for action in code.actions)):
