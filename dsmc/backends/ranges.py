@@ -120,7 +120,7 @@ def _fits(of: t.Type) -> bool:
 
 def _overflows(bound: x.Expr) -> bool:
     """Return whether solving a test has given an intermediate result that C cannot hold."""
-    parts = (e for e in x.walk(bound) if isinstance(e, x.Apply))
+    parts = x.find_all(bound, x.Apply)
     return not all(fits_word(part.type) for part in parts)
 
 

@@ -86,7 +86,7 @@ class _NumberSearch:
 
     def _is_of_library(self, code: Handler | Process) -> bool:
         """A handler of the library has the place of its `use` line, or else runs a callback."""
-        called = {st.procedure for st in s.walk(code.body) if isinstance(st, s.CallProc)}
+        called = {st.procedure for st in s.find_all(code.body, s.CallProc)}
         return code.span in self._use_lines or not called.isdisjoint(self._callbacks)
 
     def _handles_messages_blindly(self, part: Frozen) -> bool:

@@ -19,7 +19,7 @@ def find_receipt(action: Action) -> s.Mark | None:
     """Return the mark of the message that an action itself takes, if any."""
     # A forgery shows the send of its message before the receipt.
     kinds = ("receive",) if action.origin.is_forgery else ("send", "receive")
-    marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
+    marks = s.find_all(action.body, s.Mark)
     first = next((mark for mark in marks if mark.kind in kinds), None)
     return first if first and first.kind == "receive" else None
 
@@ -53,5 +53,5 @@ def told_kind(statement: s.Statement, what: str) -> str:
 
 def has_mark(block: s.Block, *kinds: str) -> bool:
     """Return whether the block has a mark of one of these kinds, at any depth."""
-    marks = (statement for statement in s.walk(block) if isinstance(statement, s.Mark))
+    marks = s.find_all(block, s.Mark)
     return any(mark.kind in kinds for mark in marks)

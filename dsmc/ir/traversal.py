@@ -55,7 +55,7 @@ def insert_after(
 
 def list_assignments(block: s.Block) -> list[s.Assign]:
     """Return the assignments to variables in a block, at any depth."""
-    return [statement for statement in s.walk(block) if isinstance(statement, s.Assign)]
+    return list(s.find_all(block, s.Assign))
 
 
 def walk_with_calls(block: s.Block, procs: Mapping[str, Proc]) -> Iterator[s.Statement]:

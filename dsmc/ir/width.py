@@ -144,7 +144,7 @@ def is_wide_domain(domain: Expr, narrow: int = NARROW) -> bool:
 
 def list_choices(params: Iterable[Param], block: s.Block) -> list[Param | s.Pick]:
     """Return the parameters of a step, and the `pick` statements of its code."""
-    return [*params, *(one for one in s.walk(block) if isinstance(one, s.Pick))]
+    return [*params, *s.find_all(block, s.Pick)]
 
 
 def chooses_widely(action: Action) -> bool:

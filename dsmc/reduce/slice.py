@@ -231,7 +231,7 @@ def taking(system: y.System) -> set[s.Statement]:
 def _removes_chosen_message(st: s.Statement, action: y.Action) -> bool:
     match st:
         case s.Assign(s.Place(bag, ()), x.Apply(Op.BAG_REMOVE, (x.Global() as old, x.Local(name)))):
-            changes = (a for a in s.walk(action.body) if isinstance(a, s.Assign))
+            changes = s.find_all(action.body, s.Assign)
             first = next(a for a in changes if a.place.base == bag)
             chosen = any(p.name == name and p.domain == bag for p in action.params)
             return old == bag and chosen and first == st and _runs_once(st, action)

@@ -158,9 +158,7 @@ class _Slicer:
         action = self._action
         if self._node is None:
             self._private -= s.assigned(action.body)
-            marks = (
-                statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)
-            )
+            marks = s.find_all(action.body, s.Mark)
             if any(mark.kind in ("send", s.EMIT) for mark in marks):
                 raise _NotSeparableError
             return None

@@ -118,7 +118,7 @@ def _is_quorum_test(part: x.Expr) -> bool:
     """Does a conjunct say that enough senders have been counted?"""
     match part:
         case x.Apply(Op.GE, (counted, _)) if not part.span.text:
-            folds = (e for e in x.walk(counted) if isinstance(e, x.Fold))
+            folds = x.find_all(counted, x.Fold)
             return any(fold.quantifier is x.Quantifier.SUM for fold in folds)
     return False
 

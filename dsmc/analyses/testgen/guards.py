@@ -165,7 +165,7 @@ class Guards:
         heads = _list_waiting_handlers(code)
         arms = [arm for arm in _list_process_arms(code) if arm not in heads]
         for process in code.processes:
-            calls = tuple(call for call in s.walk(process.body) if isinstance(call, s.CallProc))
+            calls = tuple(s.find_all(process.body, s.CallProc))
             arms += _list_arms(walk_with_calls(calls, self._procs))
         in_quorums = {handler.pattern.kind for handler in code.quorum_handlers}
         return in_quorums | {arm.pattern.kind for arm in arms if arm.pattern}

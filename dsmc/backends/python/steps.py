@@ -330,7 +330,7 @@ def _is_sweep(statement: s.Statement, layout: Layout) -> bool:
         (inner,) = inner.body
     match inner:
         case s.If(x.Fold() as test, (s.Assign(place, x.Fold() as kept),), ()):
-            loops = {st.name for st in s.walk((statement,)) if isinstance(st, s.For)}
+            loops = {st.name for st in s.find_all((statement,), s.For)}
             free = (x.free_names(e).difference(x.bound_in(e)) for e in (test, kept, place.value))
             return (
                 loops.issuperset(set[str]().union(*free)) and place.base.name in layout.box_numbers

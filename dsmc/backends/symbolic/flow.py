@@ -23,7 +23,7 @@ _COUNTS = (Op.LEN, Op.BAG_LEN, Op.COUNT, Op.MAJORITY)
 
 
 def _list_events(e: x.Expr) -> list[x.Observe]:
-    return [part for part in x.walk(e) if isinstance(part, x.Observe)]
+    return list(x.find_all(e, x.Observe))
 
 
 class Flow:

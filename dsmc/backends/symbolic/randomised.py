@@ -154,7 +154,7 @@ class RandomisedMachine(SampledMachine):
         roots += (function.body for function in system.functions)
         conditions = y.Invariant | y.Reachable | y.Quiescent | y.Transition
         roots += (prop.expr for prop in system.properties if isinstance(prop, conditions))
-        literals = (e.value for root in roots for e in x.walk(root) if isinstance(e, x.Lit))
+        literals = (e.value for root in roots for e in x.find_all(root, x.Lit))
         constants = {value for value in literals if type(value) is int and abs(value) >= NARROW}
         return sorted({constant + step for constant in constants for step in (-1, 0, 1)})
 

@@ -54,7 +54,7 @@ def _draw_choices(
     params: Iterable[Param], body: s.Block, count: int, random: Random
 ) -> tuple[tuple[str, t.Value], ...]:
     """Draw `count` values for each parameter or `pick` that has more. Return pairs of name and value."""
-    picks = [statement for statement in s.walk(body) if isinstance(statement, s.Pick)]
+    picks = list(s.find_all(body, s.Pick))
     choices: list[Param | s.Pick] = [*picks, *params]
     drawn = []
     for choice in choices:

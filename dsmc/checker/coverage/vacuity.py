@@ -193,7 +193,7 @@ class _Prober:
 
     def _probe_undecided_rows(self, prop: y.Quiescent) -> int:
         """Add a probe for a quiescent state whose rows the observer cannot judge, and return its number."""
-        answer = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
+        answer = next(x.find_all(prop.expr, x.Observe))
         is_undecided = x.equal(answer, x.Lit(UNDECIDED, answer.type))
         self._probes.append(_probe(prop, f"{answer.observer} at rest?", is_undecided))
         return self._first + len(self._probes) - 1

@@ -39,8 +39,10 @@ class Clients:
         self._history = history
         self._program = program
         self.events = [
-            st for block in _code(program) for st in s.walk(block)
-            if isinstance(st, s.Event) and st.history == history and not is_recovery(st)
+            st
+            for block in _code(program)
+            for st in s.find_all(block, s.Event)
+            if st.history == history and not is_recovery(st)
         ]  # fmt: skip
         self._recorders = list_recorders(program, history)
         candidates = () if is_top_level else program.roles

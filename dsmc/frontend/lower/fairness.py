@@ -177,7 +177,7 @@ def _has_cycle(moves: Mapping[Action, list[s.Assign]]) -> bool:
     graph = TopologicalSorter[t.Value]()
     for action, writes in moves.items():
         point_type = writes[0].place.type
-        tests = (st.condition for st in s.walk(action.body) if isinstance(st, s.Require))
+        tests = (st.condition for st in s.find_all(action.body, s.Require))
         parts = (part for test in (action.guard, *tests) for part in x.walk(test))
         sources = {e.value for e in parts if isinstance(e, x.Lit) and e.type == point_type}
         targets = {write.value.value for write in writes if isinstance(write.value, x.Lit)}

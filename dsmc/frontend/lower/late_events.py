@@ -129,7 +129,7 @@ class _Lowering:
 
     def _declare_requests(self, mark: s.Mark, code: s.Block) -> _Requests:
         # A mutable local always counts as free, so the mark lists those that are declared outside.
-        assigned = {st.name for st in s.walk(code) if isinstance(st, s.SetLocal)}
+        assigned = {st.name for st in s.find_all(code, s.SetLocal)}
         free = s.find_block_usage(code).free - assigned
         parts = (part for e in s.all_exprs(code) for part in x.walk(e))
         outer = [part for part in parts if isinstance(part, x.Local) and part.name in free]
@@ -218,7 +218,7 @@ class _Lowering:
         """Return the code that executes a waiting request. The `heading` tells traces that it is late."""
         slot = x.Local(own("slot"), requests.slots)
         saved = requests.load(slot)
-        assigned = {st.name for st in s.walk(requests.code) if isinstance(st, s.SetLocal)}
+        assigned = {st.name for st in s.find_all(requests.code, s.SetLocal)}
         restored = [
             s.SetLocal(name, value.type, value) if name in assigned else s.Let(name, value)
             for name, value in saved.items()

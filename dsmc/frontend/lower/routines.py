@@ -54,7 +54,7 @@ class Routine(Frozen):
     @cached_property
     def events(self) -> list[s.Event]:
         """The events of histories that it records."""
-        return [statement for statement in s.walk(self.body) if isinstance(statement, s.Event)]
+        return list(s.find_all(self.body, s.Event))
 
     @cached_property
     def patterns(self) -> list[s.Pattern]:

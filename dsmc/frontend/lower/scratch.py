@@ -74,7 +74,7 @@ class _Allocator:
 
     def lower(self, body: s.Block, node: x.Local | None) -> s.Block:
         """Return the code of a step of `node`, with variables in place of its mutable locals."""
-        types = {st.name: st.type for st in s.walk(body) if isinstance(st, s.SetLocal)}
+        types = {st.name: st.type for st in s.find_all(body, s.SetLocal)}
         if not types:
             return body
         keys = (node,) if node else ()

@@ -29,7 +29,7 @@ def build_trial(block: s.Block, fresh: Fresh) -> s.Block:
     """Code without effect that blocks unless `block` can change a variable or merge a message."""
     silent = fresh.apart(_silence(block))
     suffix = fresh.suffix()
-    written = dict.fromkeys(st.place.base for st in s.walk(silent) if isinstance(st, s.Assign))
+    written = dict.fromkeys(st.place.base for st in s.find_all(silent, s.Assign))
     saved = {v: x.Local(f"saved{n}{suffix}", v.type) for n, v in enumerate(written)}
     scope = f"trial{suffix}"
 

@@ -21,7 +21,7 @@ def find_changing(program: Program, code: Iterable[s.Block]) -> set[str]:
     changing = _find_changed_by_lowering(program)
     for block in code:
         changing |= s.assigned(block)
-        changing |= {lock.mutex.base.name for lock in s.walk(block) if isinstance(lock, s.Lock)}
+        changing |= {lock.mutex.base.name for lock in s.find_all(block, s.Lock)}
     return changing
 
 

@@ -50,12 +50,12 @@ def check_failed_transactions(body: s.Block, analysis: Transactions) -> Iterator
     """Report the statements of one instance that may follow an error. The `body` has its calls marked."""
     database = analysis.instance
     code = hide_database_code(body)
-    tries = (statement for statement in s.walk(code) if isinstance(statement, s.Try))
+    tries = s.find_all(code, s.Try)
     inner_tries = [tried for tried in tries if _is_inner(tried, database)]
     if not any(list_calls(tried.body) for tried in inner_tries):
         return
 
-    assignments = (st for st in s.walk(tuple(inner_tries)) if isinstance(st, s.SetLocal))
+    assignments = s.find_all(tuple(inner_tries), s.SetLocal)
     flow = _FailureFlow(analysis, flags={assignment.name for assignment in assignments})
     flow.run(code, {_Path()})
     if analysis.inherits:

@@ -42,9 +42,7 @@ def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[
     start = tuple(statement for block in code.start for statement in block)
     sends = [st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)]
     labels = {fault.label for fault in program.faults if fault.name in THROWING}
-    never_throwing = [
-        st for st in s.walk(start) if isinstance(st, s.Labelled) and st.label in labels
-    ]
+    never_throwing = [st for st in s.find_all(start, s.Labelled) if st.label in labels]
 
     spared: list[s.Statement] = list(never_throwing)
     for send in sends:
@@ -118,7 +116,7 @@ def _could_split(
 
 def _sends_several(start: s.Block) -> bool:
     """Return whether a crash could separate two messages."""
-    mutable_locals = {st.name for st in s.walk(start) if isinstance(st, s.SetLocal)}
+    mutable_locals = {st.name for st in s.find_all(start, s.SetLocal)}
     sends = _Sends(written=s.assigned(start) | mutable_locals)
     sends.run(start, {x.FALSE})
     return sends.are_separable

@@ -110,5 +110,5 @@ class _LateBegins(Flow[_Path]):
 
 
 def _find_begin(statement: s.Statement) -> s.Event | None:
-    events = (inner for inner in s.walk((statement,)) if isinstance(inner, s.Event))
+    events = s.find_all((statement,), s.Event)
     return next((event for event in events if event.method == BEGIN_SAGA), None)

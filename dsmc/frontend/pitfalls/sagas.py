@@ -53,9 +53,7 @@ def check_placement(program: Program) -> Iterator[Diagnostic]:
 def _find_abandoned(program: Program, code: RoleCode, history: str) -> Iterator[s.Event]:
     """Yield the steps that are recorded on a reply for which the node may stop waiting."""
     for process in code.processes:
-        waits = [
-            statement for statement in s.walk(process.body) if isinstance(statement, s.Receive)
-        ]
+        waits = list(s.find_all(process.body, s.Receive))
         has_timeout = any(arm.pattern is None for wait in waits for arm in wait.arms)
         if has_timeout:
             yield from find_events([process.body], history, "step")

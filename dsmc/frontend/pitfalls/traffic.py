@@ -31,7 +31,7 @@ def list_routine_bodies(code: RoleCode) -> Iterator[s.Block]:
 def list_receives(code: RoleCode) -> Iterator[s.Receive]:
     """Yield the `receive` statements of a role."""
     for process in code.processes:
-        yield from (st for st in s.walk(process.body) if isinstance(st, s.Receive))
+        yield from s.find_all(process.body, s.Receive)
 
 
 def list_arms(code: RoleCode) -> list[s.Arm | s.Collect]:

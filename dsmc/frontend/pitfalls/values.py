@@ -24,7 +24,7 @@ def list_values(expr: x.Expr) -> set[t.Value] | None:
     """Return the values of an expression, perhaps with `UNDEFINED`, or None if it has too many inputs."""
     expr, inputs = _name_inputs(simplify(expr))
     types = [local.type for local in inputs]
-    folds = [part for part in x.walk(expr) if isinstance(part, x.Fold)]
+    folds = list(x.find_all(expr, x.Fold))
     bound_types = [binder.type for fold in folds for binder in fold.binders]
     sizes = [t.size(of) or _MAX_EVALUATIONS + 1 for of in (*types, *bound_types)]
     if math.prod(sizes) > _MAX_EVALUATIONS:
@@ -62,7 +62,7 @@ def _name_inputs(expr: x.Expr) -> tuple[x.Expr, list[x.Local]]:
 def _has_varying_call(expr: x.Expr) -> bool:
     """Return whether a call depends on a bound name, so that no single input can stand for it."""
     bound = set(x.bound_in(expr))
-    calls = (part for part in x.walk(expr) if isinstance(part, x.Call))
+    calls = x.find_all(expr, x.Call)
     return any(bound & x.free_names(call) for call in calls)
 
 

@@ -84,7 +84,7 @@ def _called(rule: Rule) -> Iterator[str]:
 
 
 def _calls(e: x.Expr) -> Iterator[str]:
-    return (part.function for part in x.walk(e) if isinstance(part, x.Call))
+    return (part.function for part in x.find_all(e, x.Call))
 
 
 # ---------------------------------------------------------------- the object

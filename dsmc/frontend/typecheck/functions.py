@@ -321,7 +321,7 @@ def instance(scope: Scope, option: Candidate, bindings: Bindings, span: Span) ->
 def pure(scope: Scope) -> tuple[Function, ...]:
     """The functions that are called; those that look at the state are part of their callers."""
     bodies = [f.body for f in scope.functions.values()]
-    called = {e.function for body in bodies for e in x.walk(body) if isinstance(e, x.Call)}
+    called = {e.function for body in bodies for e in x.find_all(body, x.Call)}
     for name in sorted(called & scope.looking):
         scope.problems.add(
             "D206",

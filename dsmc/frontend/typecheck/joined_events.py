@@ -111,7 +111,7 @@ class _EarlyReader:
     def __init__(self, scope: Scope, frame: Frame, store: str, record: s.Block) -> None:
         self._scope = scope
         self.reads: list[s.Statement] = []
-        written = {st.name for st in s.walk(record) if isinstance(st, s.SetLocal)}
+        written = {st.name for st in s.find_all(record, s.SetLocal)}
         outer = [value for value in frame.env.names.values() if isinstance(value, x.Local)]
         #: The mutable locals of the surrounding code that the block assigns.
         self.assigned = tuple(local for local in outer if local.name in written)

@@ -82,4 +82,4 @@ def in_turn(scope: Scope, variables: Sequence[Variable]) -> tuple[Variable, ...]
 def _needed(start: Start) -> Iterator[str]:
     """The variables that a first value is made of."""
     made = (e for e in (start.value, start.domain) if e is not None)
-    return (part.name for e in made for part in x.walk(e) if isinstance(part, x.Global))
+    return (part.name for e in made for part in x.find_all(e, x.Global))

@@ -89,7 +89,7 @@ def _replace_tick(system: y.System) -> y.System | None:
     is_allowed = conj(*limits)
 
     # The longest leap depends on the state, so the generated code finds it by bisection.
-    reads = [part for part in x.walk(is_allowed) if isinstance(part, x.Global)]
+    reads = list(x.find_all(is_allowed, x.Global))
     variables = list(dict.fromkeys(reads))
     bisection = _build_bisection(is_allowed, variables, length_type)
     shortest_and_longest = (
@@ -130,7 +130,7 @@ def _list_comparisons(system: y.System) -> Iterator[x.Expr]:
 def _list_free_locals(expression: x.Expr) -> list[x.Local]:
     """Return the local names that an expression uses without binding them, each once."""
     free = x.find_usage(expression).free
-    used = dict.fromkeys(part for part in x.walk(expression) if isinstance(part, x.Local))
+    used = dict.fromkeys(x.find_all(expression, x.Local))
     return [local for local in used if local.name in free]
 
 

@@ -65,7 +65,7 @@ def _list_exchanged_variables(network: Network, step: Step) -> set[str]:
 
 def _uses_integer_input(expr: x.Expr) -> bool:
     """Return whether an expression uses an integer in a local name, such as a received field."""
-    names = (part for part in x.walk(expr) if isinstance(part, x.Local))
+    names = x.find_all(expr, x.Local)
     return bool(_list_leading_integers(names))
 
 
@@ -85,7 +85,7 @@ def list_constants(network: Network, role: t.Role, steps: Sequence[Step] = ()) -
     values: list[x.Expr] = []
     for message in network.list_sent(code):
         values += message.fields
-    values += [statement.value for statement in s.walk(code) if isinstance(statement, s.Let)]
+    values += [statement.value for statement in s.find_all(code, s.Let)]
 
     constants: list[x.Expr] = []
     for value in values:

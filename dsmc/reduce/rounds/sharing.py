@@ -288,7 +288,7 @@ def _check_properties(system: y.System) -> None:
 
 def _list_calls(expressions: Iterable[x.Expr]) -> Iterator[x.Call]:
     for expr in expressions:
-        yield from (part for part in x.walk(expr) if isinstance(part, x.Call))
+        yield from x.find_all(expr, x.Call)
 
 
 def _list_inputs_of_growth(store: s.Assign) -> list[x.Expr]:

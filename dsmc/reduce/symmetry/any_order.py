@@ -154,7 +154,7 @@ class _Rewriter:
         The result either finishes the loop, or finishes a subset of the iterations and crashes in another.
         If the step is tried, the crash only sets a flag, and the remaining iterations follow it.
         """
-        inner_labels = {inner.name for inner in s.walk(loop.body) if isinstance(inner, s.Scoped)}
+        inner_labels = {inner.name for inner in s.find_all(loop.body, s.Scoped)}
         has_stopped = self._find_stop_flag(loop)
         if has_stopped is None:
             body = _drop_branches(loop.body, lambda branch: _always_exits(branch, inner_labels))

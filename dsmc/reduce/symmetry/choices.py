@@ -123,7 +123,7 @@ class _Rewriter:
         pending = dict(self._functions)
 
         def is_ready(function: y.Function) -> bool:
-            calls = (part for part in x.walk(function.body) if isinstance(part, x.Call))
+            calls = x.find_all(function.body, x.Call)
             return not any(call.function in pending for call in calls)
 
         while ready := list(filter(is_ready, pending.values())):

@@ -115,7 +115,7 @@ class Decisions:
 
     def _visit_condition(self, part: x.Expr, context: _Context) -> x.Expr:
         """Instrument the constant operands in a part of a condition."""
-        literals = [e for e in x.walk(part) if isinstance(e, x.Lit)]
+        literals = list(x.find_all(part, x.Lit))
         uses_constant = any(map(self._find_constant, literals))
         is_fixed = uses_constant and not (x.free_names(part) or reads_state(part))
         if is_fixed and is_written(part.span) and isinstance(known := simplify(part), x.Lit):

@@ -172,7 +172,7 @@ def is_lock(of: Type) -> TypeGuard[t.Record]:
 
 def find_lock(condition: x.Expr) -> x.Expr | None:
     """Return the lock that a condition reads."""
-    records = (part.of for part in x.walk(condition) if isinstance(part, x.Field))
+    records = (part.of for part in x.find_all(condition, x.Field))
     return next((record for record in records if is_lock(record.type)), None)
 
 

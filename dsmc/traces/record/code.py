@@ -76,7 +76,7 @@ def quote_statements(block: Block, condition: Span = NOWHERE) -> str:
 def write_expression(e: x.Expr, code: str = "") -> str:
     """Return the `code` of an expression, by default all of it, with the `old( )` that is around it."""
     code = code or write_span(e.span)
-    are_reads_old = [part.old for part in x.walk(e) if isinstance(part, x.Global)]
+    are_reads_old = [part.old for part in x.find_all(e, x.Global)]
     if not (code and are_reads_old and all(are_reads_old)):
         return code
     is_wrapped = any(isinstance(node, ast.OldValue) for node in list_enclosing(e.span))

@@ -84,7 +84,7 @@ def _list_operations(
 
     At the start, it is known only if no other node has the code.
     """
-    marks = [mark for mark in s.walk(run.system.init) if isinstance(mark, s.Mark)]
+    marks = list(s.find_all(run.system.init, s.Mark))
     for event in Described.among(run.first_events):
         descriptions = [
             mark.description or Description() for mark in marks if can_make(mark, event)

@@ -42,7 +42,7 @@ class Picked(NamedTuple):
 @cache_on_node
 def list_wide_picks(action: Action) -> list[s.Pick]:
     """Return the `pick` statements of an action that are wide choices."""
-    picks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Pick))
+    picks = s.find_all(action.body, s.Pick)
     return [statement for statement in picks if is_wide_domain(statement.domain)]
 
 
@@ -101,9 +101,7 @@ def _mark_picks(action: Action) -> Action:
 def _list_loops_around(pick: s.Pick, action: Action) -> list[s.For]:
     """Return the spec's `for` loops that contain a pick, the outermost first."""
     loops = (
-        statement
-        for statement in s.walk(action.body)
-        if isinstance(statement, s.For) and _is_written_loop(statement)
+        statement for statement in s.find_all(action.body, s.For) if _is_written_loop(statement)
     )
     return [loop for loop in loops if any(statement is pick for statement in s.walk(loop.body))]
 

@@ -151,7 +151,7 @@ def may_take_message(system: y.System, line: y.Take, kinds: Collection[str]) -> 
     for action in list_beginning_actions(system, line):
         if line.sort == "fault" and line.name in ("crash", "outage") and not may_fit(line, action):
             continue  # the line matches only the end of this step, and a `...` or a receipt its beginning
-        marks = (statement for statement in s.walk(action.body) if isinstance(statement, s.Mark))
+        marks = s.find_all(action.body, s.Mark)
         taken = (_find_kind(mark.args[-1]) for mark in marks if mark.kind in OF_MESSAGES)
         if any(not kind or kind in kinds for kind in taken):
             return True
@@ -172,7 +172,7 @@ def find_unmatchable(system: y.System, scenario: y.Scenario) -> Iterator[y.Take]
 
 def _may_commit(system: y.System, line: y.Take, action: y.Action) -> bool:
     """Judging by its code alone, can an action be the fault or recovery that a line names?"""
-    marks = [statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)]
+    marks = list(s.find_all(action.body, s.Mark))
     wanted = dict(line.labels)
     if line.name == "fault":
         return _may_strike_node(system, line, action, marks)

@@ -197,7 +197,7 @@ class _StuckStep:
     def _fits(self, action: y.Action, names: Names) -> bool:
         """Does a choice of arguments have the node, the values and the message that the line names?"""
         if "message" in self._wanted:
-            marks = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
+            marks = s.find_all(action.body, s.Mark)
             return any(
                 is_about_message(self._world, mark, names, message)
                 for mark, message in product(marks, self._list_messages())

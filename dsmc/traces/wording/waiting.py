@@ -129,7 +129,7 @@ def _list_reasons(system: System, world: World, wait: Wait, attempt: Attempt) ->
         return [text]
     if action.origin.receives and Variant.SLOW in action.origin.variants:
         return []  # the step that it is a copy of explains the wait
-    required = [one.condition for one in s.walk(action.body) if isinstance(one, s.Require)]
+    required = [one.condition for one in s.find_all(action.body, s.Require)]
     if is_internal(system, (*attempt.conditions, *required), action.origin.span):
         holders = join(" and ", dict.fromkeys(list_holders(world, action.body, names)))
         return [Phrase("the lock is held by ", holders)] if holders else []

@@ -72,7 +72,7 @@ def _find_nodes(system: y.System, prop: y.Property) -> dict[Span, Part]:
     conditions = [*list_conditions(system, prop), *(one.body for one in system.functions)]
     if shown := getattr(prop, "shown", None):
         conditions += temporal.conditions(shown) if isinstance(prop, y.Temporal) else [shown]
-    nodes = (e for one in conditions for e in x.walk(one) if isinstance(e, x.Lit))
+    nodes = (e for one in conditions for e in x.find_all(one, x.Lit))
     return {
         e.span: Shown(e.type, e.value)
         for e in nodes

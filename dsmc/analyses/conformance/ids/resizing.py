@@ -118,7 +118,7 @@ def list_id_actions(job: Job, system: System) -> set[int]:
 
     numbers = set()
     for number, action in enumerate(system.actions):
-        marks = (mark for mark in s.walk(action.body) if isinstance(mark, s.Mark))
+        marks = s.find_all(action.body, s.Mark)
         if any(mark.kind == s.EMIT and mark.text in events for mark in marks):
             numbers.add(number)
     return numbers

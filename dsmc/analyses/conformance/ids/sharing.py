@@ -255,7 +255,7 @@ class Sharing:
 
     def _list_choices(self, action: y.Action) -> list[y.Param | s.Pick]:
         choices: list[y.Param | s.Pick] = list(action.params)
-        choices += (st for st in s.walk(action.body) if isinstance(st, s.Pick))
+        choices += s.find_all(action.body, s.Pick)
         return [choice for choice in choices if self.has_id(choice.type)]
 
     def _check_action(self, action: y.Action, position: Position | None) -> None:
@@ -319,7 +319,7 @@ class Sharing:
 
     def _check_loop(self, loop: s.For, *, may_emit: bool) -> None:
         """Require that each iteration over the ids is like a step for one id, and cannot fail."""
-        scopes = {st.name for st in s.walk(loop.body) if isinstance(st, s.Scoped)}
+        scopes = {st.name for st in s.find_all(loop.body, s.Scoped)}
         for statement in s.walk(loop.body):
             match statement:
                 case s.Assign(place):

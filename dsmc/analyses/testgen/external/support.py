@@ -86,7 +86,7 @@ def _list_undriven_counters(program: Program, system: y.System, names: Vocabular
 
 def _list_compared(action: y.Action, names: Vocabulary) -> Iterator[str]:
     """Yield the messages and events that a step without a request would leave unmatched."""
-    marks = [statement for statement in s.walk(action.body) if isinstance(statement, s.Mark)]
+    marks = list(s.find_all(action.body, s.Mark))
     if any(mark.text in names.probes and names.probes[mark.text].waits for mark in marks):
         return  # it ends a labelled statement
     for mark in marks:

@@ -319,5 +319,5 @@ def _find_scope(statement: s.Statement) -> tuple[set[str], tuple[x.Local, ...]] 
         return None  # their log is a local of the step
     exprs = [e for st in inner for e in s.exprs_of(st)]
     names = set[str]().union(*map(s.binds, inner), *map(x.bound_in, exprs))
-    read = (p for e in exprs for p in x.walk(e) if isinstance(p, x.Local) and p.name not in names)
+    read = (p for e in exprs for p in x.find_all(e, x.Local) if p.name not in names)
     return names, tuple(dict.fromkeys(read))

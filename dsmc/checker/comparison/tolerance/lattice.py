@@ -204,11 +204,7 @@ def _find_branching_faults(system: System) -> Iterator[str]:
         is_fault = action.origin.kind is Kind.FAULT and action.origin.fault
         is_optional_fault = is_fault and action.fairness is Fairness.NONE
         if not is_optional_fault:
-            yield from (
-                st.kind
-                for st in s.walk(action.body)
-                if isinstance(st, s.Mark) and st.kind in FAULTS
-            )
+            yield from (st.kind for st in s.find_all(action.body, s.Mark) if st.kind in FAULTS)
 
 
 def add_default_faults(job: Job) -> Job:

@@ -62,7 +62,7 @@ def compile_facts(machine: PythonMachine, conditions: Sequence[x.Expr]) -> Facts
 
 def _ranges_widely(e: x.Expr) -> bool:
     """Return whether an expression has a quantifier over too many values to enumerate."""
-    folds = (part for part in x.walk(e) if isinstance(part, x.Fold))
+    folds = x.find_all(e, x.Fold)
     return any(is_wide_domain(binder.domain) for fold in folds for binder in fold.binders)
 
 

@@ -87,7 +87,7 @@ def _refuse(system: System, chosen: tuple[str, ...]) -> None:
 
 def _unfit(system: System) -> str:
     """What of a spec has no meaning in runs of rounds."""
-    marks = (st for a in system.actions for st in s.walk(a.body) if isinstance(st, s.Mark))
+    marks = (st for a in system.actions for st in s.find_all(a.body, s.Mark))
     told = (*(m.kind for m in marks), *(a.origin.fault for a in system.actions))
     unsupported = FAULTS.keys() - list_faults(Trait.IN_ROUNDS)
     unknown = next((name for name in told if name in unsupported), "")

@@ -98,7 +98,7 @@ class Possible:
 
 def is_cut(action: Action) -> bool:
     """Is it a step in the middle of which a node stops? Here nodes stop between rounds."""
-    told = (st for st in s.walk(action.body) if isinstance(st, s.Mark))
+    told = s.find_all(action.body, s.Mark)
     return action.origin.kind is Kind.FAULT and any(st.kind in STOPPING for st in told)
 
 

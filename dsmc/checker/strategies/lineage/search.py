@@ -111,8 +111,7 @@ def limits(schedule: Schedule) -> Limits:
     }  # fmt: skip
     budgets = {
         action.name: tuple(dict.fromkeys(
-            part.name for part in x.walk(action.guard)
-            if isinstance(part, x.Global) and part.name in most
+            part.name for part in x.find_all(action.guard, x.Global) if part.name in most
         ))
         for action in schedule.faults
     }  # fmt: skip

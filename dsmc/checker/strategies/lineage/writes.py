@@ -61,8 +61,9 @@ class Writing:
         for name, value in (*action.names, *_lets(action.body)):
             self._learn(name, value)
         self.writes = [
-            self._write(st) for st in s.walk(action.body)
-            if isinstance(st, s.Assign) and st.place.base.name not in slots.budgets
+            self._write(st)
+            for st in s.find_all(action.body, s.Assign)
+            if st.place.base.name not in slots.budgets
         ]  # fmt: skip
 
     def may(self, slot: Slot) -> bool:
@@ -142,7 +143,7 @@ class Writing:
         """The value of an expression, if what is known is enough to tell."""
         known = {**self._known, **(more or {})}
         e = with_ends(e, MESSAGE, self._ends)
-        free = {p.name for p in x.walk(e) if isinstance(p, x.Local)} - set(_bound(e))
+        free = {p.name for p in x.find_all(e, x.Local)} - set(_bound(e))
         if free - known.keys() or any(
             isinstance(p, x.Global | x.Call | x.Observe) for p in x.walk(e)
         ):
@@ -267,7 +268,7 @@ def _says_case(test: Test) -> bool:
 
 
 def _lets(block: s.Block) -> Iterator[tuple[str, x.Expr]]:
-    return ((st.name, st.value) for st in s.walk(block) if isinstance(st, s.Let))
+    return ((st.name, st.value) for st in s.find_all(block, s.Let))
 
 
 def _bound(e: x.Expr) -> Iterator[str]:

@@ -99,7 +99,7 @@ class KeptLinks:
 
     def _list_boundaries(self, block: s.Block) -> list[s.Event]:
         """Return the events that begin or end an operation of a tracked client."""
-        events = [statement for statement in s.walk(block) if isinstance(statement, s.Event)]
+        events = list(s.find_all(block, s.Event))
         boundaries = [event for event in events if is_invocation(event) or is_completion(event)]
         return [event for event in boundaries if _get_node(event).type in self._requests]
 

@@ -30,7 +30,7 @@ def build_recording_test(body: s.Block) -> x.Expr:
 
     It is false if that depends on a loop which `Precondition` cannot analyse.
     """
-    writes = (st for st in s.walk(body) if isinstance(st, s.SetLocal))
+    writes = s.find_all(body, s.SetLocal)
     # `Precondition` follows the assignments of variables only, so these stand in for mutable locals.
     stand_ins = {write.name: x.Global(own(f"local {write.name}"), write.type) for write in writes}
 

@@ -31,7 +31,7 @@ def is_switched_off(arm: s.Arm | s.Collect, decide: Decider) -> bool:
 
 def has_duration(block: s.Block) -> bool:
     """Return whether some code has a `sleep` or a `timeout after` that is not plainly turned off."""
-    arms = (arm for st in s.walk(block) if isinstance(st, s.Receive) for arm in st.arms)
+    arms = (arm for st in s.find_all(block, s.Receive) for arm in st.arms)
     return any(is_timed(arm) and not is_switched_off(arm, decide_by_simplifying) for arm in arms)
 
 

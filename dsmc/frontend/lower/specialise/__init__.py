@@ -92,7 +92,7 @@ def _rewrite_action(action: Action, code: _Code, functions: Functions) -> Action
 
 
 def _find_mutable_locals(action: Action) -> set[str]:
-    return {st.name for st in s.walk(action.body) if isinstance(st, s.SetLocal)}
+    return {st.name for st in s.find_all(action.body, s.SetLocal)}
 
 
 def _reports_the_same(original: Action, folded: Action) -> bool:

@@ -149,7 +149,7 @@ def _list_recorded(
 
 def _build_rest_event(history: History, prop: Quiescent, world: World) -> HistoryEvent:
     """Return the event by which a guarantee passes the rows of a quiescent state to its observer."""
-    call = next(part for part in x.walk(prop.expr) if isinstance(part, x.Observe))
+    call = next(x.find_all(prop.expr, x.Observe))
     _, *arguments = call.args
     types = [argument.type for argument in arguments]
     values = [evaluate(argument, world, {}) for argument in arguments]

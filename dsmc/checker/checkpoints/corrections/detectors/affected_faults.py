@@ -123,7 +123,7 @@ def may_reorder_broadcast(job: Job, _: System) -> bool:
 
 def _may_block_around_broadcast(body: s.Block, program: Program) -> bool:
     """Does code have a synchronous broadcast, and a condition after a synchronous send?"""
-    broadcasts = tuple(st for st in s.walk(body) if isinstance(st, s.Broadcast))
+    broadcasts = tuple(s.find_all(body, s.Broadcast))
     if not list_synchronous_sends(broadcasts, program):
         return False
     has_sent = False

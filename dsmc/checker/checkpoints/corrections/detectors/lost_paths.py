@@ -87,17 +87,17 @@ def jumps_twice_in_choice(_: Job, system: System) -> bool:
     """
     for action in system.actions:
         if action.origin.kind is Kind.FAULT:
-            loops = (loop for loop in s.walk(action.body) if isinstance(loop, s.For))
+            loops = s.find_all(action.body, s.For)
             if any(_has_branch_with_two_jumps(loop.body) for loop in loops):
                 return True
     return False
 
 
 def _has_branch_with_two_jumps(block: s.Block) -> bool:
-    choices = (choice for choice in s.walk(block) if isinstance(choice, s.Choose))
+    choices = s.find_all(block, s.Choose)
     for choice in choices:
         for branch in choice.branches:
-            labels = {jump.name for jump in s.walk(branch) if isinstance(jump, s.Leave)}
+            labels = {jump.name for jump in s.find_all(branch, s.Leave)}
             if len(labels) > 1:
                 return True
     return False
