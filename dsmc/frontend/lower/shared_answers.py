@@ -18,7 +18,6 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from dsmc.base.graphs import find_reachable
 from dsmc.frontend.lower.clients import is_completion, is_invocation, is_success
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait, list_kinds
 from dsmc.ir import expr as x
@@ -166,10 +165,12 @@ class SharedAnswers:
                 else:
                     deciding |= reads
 
-        def list_inputs(name: str) -> list[str]:
-            return [read for changed, reads in copies if name in changed for read in reads]
-
-        deciding = find_reachable(deciding, list_inputs)
+        previous = None
+        while deciding != previous:
+            previous = set(deciding)
+            for changed, reads in copies:
+                if changed & deciding:
+                    deciding |= reads
         assigned = {name for routine in self._routines for name in s.assigned(routine.body)}
         return assigned - deciding
 
