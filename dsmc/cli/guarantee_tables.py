@@ -39,17 +39,19 @@ def list_guarantee_tables() -> dict[str, dict[str, str]]:
     cited: _Columns = {"Implies": _render_implied, "Source": lambda row: row.source}
     return {
         "reference/guarantees.md": {
-            "operations": _render_table(operations, stated | cited),
-            "events": _render_table(events, stated | cited),
-            "levels": _render_table([row for row in levels if row in in_specs], named | cited),
-            "further levels": _render_table(
+            "operations": _render_declarations(operations, stated | cited),
+            "events": _render_declarations(events, stated | cited),
+            "levels": _render_declarations(
+                [row for row in levels if row in in_specs], named | cited
+            ),
+            "further levels": _render_declarations(
                 [row for row in levels if row.is_for_recordings], named
             ),
-            "anomalies": _render_table(anomalies, named | {"Source": cited["Source"]}),
-            "variants": _render_table(variants, stated | cited),
+            "anomalies": _render_declarations(anomalies, named | {"Source": cited["Source"]}),
+            "variants": _render_declarations(variants, stated | cited),
         },
         "histories.md": {
-            "workloads": _render_table(
+            "workloads": _render_declarations(
                 list_declarations(Subject.OPERATIONS, Family.WORKLOAD), named
             ),
         },
@@ -61,7 +63,7 @@ def _is_rare_variant(declaration: Declaration) -> bool:
     return is_commit_clause or declaration.name in _STRICTER_READINGS
 
 
-def _render_table(declarations: Iterable[Declaration], columns: _Columns) -> str:
+def _render_declarations(declarations: Iterable[Declaration], columns: _Columns) -> str:
     lines = [f"| {' | '.join(columns)} |", "|---" * len(columns) + "|"]
     for declaration in declarations:
         lines.append(f"| {' | '.join(render(declaration) for render in columns.values())} |")

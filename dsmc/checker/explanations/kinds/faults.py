@@ -22,7 +22,7 @@ from dsmc.frontend.variants import JobVariant
 from dsmc.traces.model import Trace
 
 #: The work of each search with fewer faults, unless the user limits its states or time.
-_WORK = 2.0
+_FAULT_WORK = 2.0
 _NOT_COMPARABLE = "it has violations that may be of this kind"
 
 
@@ -59,7 +59,7 @@ def _seek_kind(check: CheckContext, original: Finder, kind: Kind, fewer: JobVari
         return KindResult(Verdict.HOLDS)
     (number,) = matches.values()
 
-    finder = Finder(check, fewer, number, work=_WORK)
+    finder = Finder(check, fewer, number, work=_FAULT_WORK)
     culprit = kind._replace(anomaly="")  # only the handler and the statement to blame
     for candidate in finder.list_candidates():
         if candidate.kind == kind:
