@@ -18,12 +18,12 @@ import click
 
 from bench.machine import Others, heading
 from bench.page import locate_page, put, render_section, table
-from dsmc.analyses.testgen.choose import Walker
-from dsmc.analyses.testgen.external import api
-from dsmc.analyses.testgen.external.protocol import Timeouts
-from dsmc.analyses.testgen.length import MOST_STEPS
-from dsmc.analyses.testgen.tester import Effort
 from dsmc.cli.commands.drive import drive
+from dsmc.drive.choose import Walker
+from dsmc.drive.external import api
+from dsmc.drive.external.protocol import Timeouts
+from dsmc.drive.length import MOST_STEPS
+from dsmc.drive.tester import Effort
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.compile import load
@@ -106,7 +106,7 @@ def find_bugs(program: str, bugs: list[str], seed: int) -> Findings:
     timeouts = Timeouts(_DEFAULTS["start_timeout"], _DEFAULTS["step_timeout"])
     target = api.Target(_PROGRAMS[program].command, _PROGRAMS[program].roles, (), timeouts)
     demands, found = api.Demands(Effort(minimise_runs=0), False, None, finishes_work=True), {}
-    with mock.patch("dsmc.analyses.testgen.tester.Walker", SharedRuns()):
+    with mock.patch("dsmc.drive.tester.Walker", SharedRuns()):
         for bug in ("", *bugs):
             with mock.patch.dict("os.environ", BUG=bug):
                 report = api.drive(job, target, plan, lambda _: None, demands)

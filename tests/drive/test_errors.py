@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from dsmc.analyses.testgen.external.process import resolve_launcher, start_on_windows
+from dsmc.drive.external.process import resolve_launcher, start_on_windows
 from tests.support.processes import find_worker, heed_interrupts, lives, until
 
 PING = """message Ping(n: 0..1)

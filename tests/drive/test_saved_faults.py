@@ -5,7 +5,7 @@ import json
 import pytest
 
 from dsmc import CodeMismatch, SpecError, check_code
-from dsmc.analyses.testgen import saved
+from dsmc.drive import saved
 from tests.support.laws.saving import MISSING_KEYS, drop_keys
 
 SPEC = """import "std/store.dsm"

@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from dsmc.analyses.testgen.tester import PERFORMABLE
+from dsmc.drive.tester import PERFORMABLE
 from dsmc.ir.faults import FAULTS
 from tests.support.laws.components import list_instances, set_budget
 from tests.support.laws.law import AGREES

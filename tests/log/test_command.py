@@ -119,7 +119,7 @@ def test_an_interrupt_leaves_the_verdict_unknown(check, monkeypatch):
     def interrupt():
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("dsmc.analyses.conformance.search.poll", interrupt)
+    monkeypatch.setattr("dsmc.log.search.poll", interrupt)
     result = check("count=1\n")
     assert (result.exit_code, result.output.splitlines()[0]) == (3, "counter: unknown: interrupted")
     with pytest.raises(KeyboardInterrupt):

@@ -6,14 +6,14 @@ import random
 import pytest
 
 import dsmc
-from dsmc.analyses.conformance import guarantees
-from dsmc.analyses.conformance.choices import Choices
-from dsmc.analyses.conformance.guarantees import GuaranteeJudge
-from dsmc.analyses.conformance.replay import Replay
-from dsmc.analyses.conformance.whole import lower_for_logs
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.limits import LimitReached
 from dsmc.frontend.compile import unchosen
+from dsmc.log import guarantees
+from dsmc.log.choices import Choices
+from dsmc.log.guarantees import GuaranteeJudge
+from dsmc.log.replay import Replay
+from dsmc.log.whole import lower_for_logs
 from tests.support.common import ROOT, words
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text

@@ -9,13 +9,13 @@ from pathlib import Path
 import pytest
 
 import dsmc
-from dsmc.analyses.conformance.api import LogChecker
-from dsmc.analyses.conformance.ids import finding
-from dsmc.analyses.conformance.ids.resizing import list_id_types
-from dsmc.analyses.conformance.ids.scripting import Scripter
-from dsmc.analyses.conformance.ids.sharing import Sharing, SharingError
-from dsmc.analyses.conformance.ids.splitting import COMMON
-from dsmc.analyses.conformance.whole import SystemChecker
+from dsmc.log.api import LogChecker
+from dsmc.log.ids import finding
+from dsmc.log.ids.resizing import list_id_types
+from dsmc.log.ids.scripting import Scripter
+from dsmc.log.ids.sharing import Sharing, SharingError
+from dsmc.log.ids.splitting import COMMON
+from dsmc.log.whole import SystemChecker
 from tests.support.generator import load_text
 from tests.support.id_trials import run_trial
 from tests.support.raft_groups import Cluster

@@ -8,13 +8,13 @@ from pathlib import Path
 
 import pytest
 
-from dsmc.analyses.conformance.reading import load_rules, read_logs
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.diagnostics.render import render_all
 from dsmc.base.line_errors import LineError
 from dsmc.base.timestamps import parse_time
 from dsmc.frontend.compile import compile_job, load
 from dsmc.ir.show import show
+from dsmc.log.reading import load_rules, read_logs
 
 pytestmark = pytest.mark.quick
 

@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 import dsmc
-from dsmc.analyses.conformance.api import LogChecker
+from dsmc.log.api import LogChecker
 from tests.support.common import ROOT
 from tests.support.log_trials import compile_spec, run_trial, simulate, write_log
 

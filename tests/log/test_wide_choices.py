@@ -5,7 +5,7 @@ import json
 import pytest
 
 import dsmc
-from dsmc.analyses.conformance import whole
+from dsmc.log import whole
 
 TYPES = """record Bill { cents: Cents, urgent: bool }
 record Letter { bill: Bill, tip: option<Cents> }

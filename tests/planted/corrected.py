@@ -73,7 +73,7 @@ CORRECTED = {
     "0.13.0: a log lets a merged copy vanish": Fault(
         "language/messages/test_merged_copies.py"
         "::test_a_violation_is_not_reported_on_a_run_in_which_a_copy_vanishes",
-        Skip("analyses.conformance.whole", "SystemChecker._depends_on_merging", "False"),
+        Skip("log.whole", "SystemChecker._depends_on_merging", "False"),
     ),
     "0.13.0: a corrupted copy always arrives before its original": Fault(
         "language/messages/test_merged_copies.py"
@@ -683,11 +683,11 @@ CORRECTED = {
     ),
     "0.13.0: a log without merged copies has no guarantees": Fault(
         "log/test_guarantees.py::test_a_run_that_keeps_copies_apart_is_judged_too",
-        Edit("analyses.conformance.whole", "self._source._replace(program=", "Lowered(program="),
+        Edit("log.whole", "self._source._replace(program=", "Lowered(program="),
     ),
     "0.13.0: a common step skips the ids without further lines": Fault(
         "log/test_ids.py::test_a_common_step_must_be_possible_for_an_id_without_further_lines",
-        Skip("analyses.conformance.ids.merging", "Merger._spread_to_retired"),
+        Skip("log.ids.merging", "Merger._spread_to_retired"),
     ),
     "0.13.0: a restart for one id hides that the node is up": Fault(
         f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",

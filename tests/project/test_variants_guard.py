@@ -13,7 +13,7 @@ EXEMPT = {
     "frontend/": "builds and lowers programs",
     "ir/protocol.py": "defines them",
     "checker/plan/": "approximates one program, and `Ledger.transfer` says which verdicts carry over",
-    "analyses/conformance/": "relaxes a program to match logs",
+    "log/": "relaxes a program to match logs",
 }
 #: The fields of a `Program` that only `derive` may set. A `System` has `properties` too.
 FIELDS = {"faults", "promises", "messages", "unselected", "properties"}

@@ -13,12 +13,12 @@ from functools import partial
 from pathlib import Path
 from random import Random
 
-from dsmc.analyses.conformance.api import LogChecker
-from dsmc.analyses.conformance.moves import Moves
-from dsmc.analyses.conformance.reading import read_logs
-from dsmc.analyses.conformance.search import Search
-from dsmc.analyses.conformance.timeline import Timeline
-from dsmc.analyses.conformance.whole import SystemChecker
+from dsmc.log.api import LogChecker
+from dsmc.log.moves import Moves
+from dsmc.log.reading import read_logs
+from dsmc.log.search import Search
+from dsmc.log.timeline import Timeline
+from dsmc.log.whole import SystemChecker
 from tests.support.generator import load_text
 from tests.support.log_trials import TooHardError, has_run, mutate, simulate, write_log
 

@@ -14,7 +14,6 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from dsmc.analyses.conformance.api import LogChecker
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
@@ -22,6 +21,7 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower import lower
 from dsmc.ir.show import show
 from dsmc.ir.types import NodeId
+from dsmc.log.api import LogChecker
 from tests.support.generator import draw_draft, load_text
 from tests.support.generator.code import Code
 from tests.support.generator.constructs import _insert_statement

@@ -31,7 +31,7 @@ from dsmc.cli.writing import write_all
 from dsmc.engine.stop import catch_stop, raise_stop
 
 if TYPE_CHECKING:
-    from dsmc.analyses.testgen.external.api import DriveReport
+    from dsmc.drive.external.api import DriveReport
     from dsmc.frontend.project import Job
     from dsmc.reports.cases import Case
 
@@ -159,13 +159,13 @@ def drive(
     answers with the spec. `dsmc manual drive` describes the protocol. Exits with 0 if the program
     conforms, 1 if it differs, 2 if it breaks the protocol, and 3 at a limit.
     """
-    from dsmc.analyses.testgen.external import api
-    from dsmc.analyses.testgen.external.protocol import Timeouts
-    from dsmc.analyses.testgen.length import MOST_STEPS
-    from dsmc.analyses.testgen.saved import SavedRun, read_runs, write_runs
-    from dsmc.analyses.testgen.tester import Effort
     from dsmc.base.diagnostics import Mistakes
     from dsmc.cli.process.progress import progress
+    from dsmc.drive.external import api
+    from dsmc.drive.external.protocol import Timeouts
+    from dsmc.drive.length import MOST_STEPS
+    from dsmc.drive.saved import SavedRun, read_runs, write_runs
+    from dsmc.drive.tester import Effort
     from dsmc.engine.simulate import Plan
     from dsmc.reports.cases import build_error_case
     from dsmc.reports.commands.drive import build_case, build_data, build_document, get_basis

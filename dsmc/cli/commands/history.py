@@ -56,7 +56,7 @@ def _split_names(_: click.Context, __: click.Parameter, lists: Sequence[str]) ->
 def _parse_skew(_: click.Context, __: click.Parameter, value: str | None) -> float:
     if value is None:
         return 0.0
-    from dsmc.analyses.conformance.skew import parse_skew
+    from dsmc.log.skew import parse_skew
 
     try:
         seconds = parse_skew(value)

@@ -32,12 +32,12 @@ from dsmc.cli.writing import write_all
 from dsmc.engine.stop import catch_stop, raise_stop
 
 if TYPE_CHECKING:
-    from dsmc.analyses.conformance.report import LogReport
     from dsmc.frontend.project import Job
+    from dsmc.log.report import LogReport
 
 
 def _parse_skew(_: click.Context, __: click.Parameter, value: str) -> float | None:
-    from dsmc.analyses.conformance.skew import parse_skew
+    from dsmc.log.skew import parse_skew
 
     try:
         return parse_skew(value)
@@ -124,9 +124,9 @@ def check(
     Each of LOGS holds the lines of one node or of several; - is standard input. Exits with 0 if such a
     run satisfies the spec's properties, 1 if none does or the logs diverge, and 3 if that is unknown.
     """
-    from dsmc.analyses.conformance.api import LogChecker, take_only
     from dsmc.base.diagnostics import Mistakes
     from dsmc.frontend.static_warnings import refuse_static_doubts
+    from dsmc.log.api import LogChecker, take_only
     from dsmc.reports.basis import Basis
     from dsmc.reports.commands.log import build_section, render_report, write_junit
 

@@ -7,11 +7,11 @@ from typing import Any
 
 import click
 
-from dsmc.analyses.testgen.external.api import DriveReport
-from dsmc.analyses.testgen.external.protocol import RESUME_HELP, VERSION
 from dsmc.base.escaping import show_controls
 from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE
+from dsmc.drive.external.api import DriveReport
+from dsmc.drive.external.protocol import RESUME_HELP, VERSION
 from dsmc.engine.outcome import Verdict
 from dsmc.reports.basis import Basis
 from dsmc.reports.cases import UNDECIDED, Case, Finding, Status

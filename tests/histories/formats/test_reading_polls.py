@@ -5,10 +5,10 @@ import sys
 
 import pytest
 
-from dsmc.analyses.conformance.reading.records import split_json
 from dsmc.base import limits
 from dsmc.base.source import Source
 from dsmc.histories.formats.reading import read_operations, read_transactions
+from dsmc.log.reading.records import split_json
 from tests.support.history_files import FORMATS, encode_dbcop, format_text, write_cobra
 
 RECORDS = 1_000

@@ -5,12 +5,12 @@ from __future__ import annotations
 import json
 
 from dsmc import load
-from dsmc.analyses.testgen import tester
-from dsmc.analyses.testgen.activations import NOTHING_DRIVEN
-from dsmc.analyses.testgen.choose import Walker
-from dsmc.analyses.testgen.entries import Describer
-from dsmc.analyses.testgen.probes import Prober
-from dsmc.analyses.testgen.saved import SavedRun, describe_run, find_runs
+from dsmc.drive import tester
+from dsmc.drive.activations import NOTHING_DRIVEN
+from dsmc.drive.choose import Walker
+from dsmc.drive.entries import Describer
+from dsmc.drive.probes import Prober
+from dsmc.drive.saved import SavedRun, describe_run, find_runs
 from dsmc.engine.simulate import Plan
 from dsmc.frontend.syntax import ast
 from dsmc.traces.scenarios.export import export_scenario

@@ -1,9 +1,0 @@
-"""Reads logs as the events of a spec. docs/reference/logs.md describes the formats."""
-
-from __future__ import annotations
-
-from dsmc.analyses.conformance.reading.logs import read_logs
-from dsmc.analyses.conformance.reading.model import Entry, Guess, LogFile, Logs
-from dsmc.analyses.conformance.reading.rules import Rules, load_rules
-
-__all__ = ["Entry", "Guess", "LogFile", "Logs", "Rules", "load_rules", "read_logs"]
