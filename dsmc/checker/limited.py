@@ -21,9 +21,9 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectCovered
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.expr import TRUE
 from dsmc.ir.protocol import Program
 from dsmc.ir.system import Invariant, NoError, System

@@ -12,10 +12,11 @@ from dsmc.frontend.prelude.components import find_table
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.inequality import HELP, as_inequality
 from dsmc.frontend.syntax.parser import Parsed, keywords, parse
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.interfaces import describe_operations, is_public
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.frontend.typecheck.traffic import inside, is_capitalised
+from dsmc.frontend.typecheck.traffic import is_capitalised
 
 #: What other languages call the sender of a message, and the message itself.
 _SENDER = ("sender", "src", "source", "from", "caller", "origin", "requester")

@@ -21,12 +21,12 @@ from dsmc.frontend.prelude.library import is_clock_library, is_prelude, suggest_
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.syntax.stored import load_library_file, parse_once
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Acceptance, Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.resolver import resolve, resolve_model
-from dsmc.frontend.typecheck.traffic import inside
 
 #: Types whose meaning is in the library that is written in the language itself.
 _PRELUDE = {"clocks.dsm": ("lamport", "vclock", "hlc")}

@@ -16,9 +16,9 @@ from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import Declaration
-from dsmc.frontend.typecheck.traffic import inside
 
 #: The declarations whose names stand only in places of their own.
 _APART = ast.SpecName | ast.Model | ast.EventDeclaration | ast.Labelled

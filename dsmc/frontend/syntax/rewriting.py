@@ -1,12 +1,14 @@
-"""Replaces nodes in a syntax tree."""
+"""Lists and replaces the nodes of a syntax tree."""
 
 from __future__ import annotations
 
 import operator
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
-from dsmc.base.frozen import Node, replace
+from dsmc.base.budget import spend
+from dsmc.base.frozen import Node, cache_on_node, replace
+from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 
 
@@ -30,3 +32,34 @@ def replace_nodes(tree: Any, find_replacement: Callable[[Node], Node | None]) ->
     fields = tuple(getattr(tree, field) for field in tree._fields)
     new_fields = replace_nodes(fields, find_replacement)
     return tree if new_fields is fields else type(tree)(*new_fields).at(tree.span)
+
+
+def inside(node: Node) -> Iterator[Node]:
+    """A node of the syntax tree and all nodes in it."""
+    return iter((node, *_list_descendants(node)))
+
+
+@cache_on_node
+def _list_descendants(node: Node) -> list[Node]:
+    found, waiting = [], children(node)[::-1]
+    while waiting:
+        found.append(part := waiting.pop())
+        if type(part) in (ast.Procedure, ast.Function):  # roles share those of a component
+            found += _list_descendants(part)
+        elif type(part) is ast.Ident:  # the most frequent node has no children
+            spend()
+        else:
+            waiting += children(part)[::-1]
+    return found
+
+
+def children(node: Node) -> list[Node]:
+    """Return the nodes directly in a node of the syntax tree."""
+    spend()
+    found = []
+    for value in node._key(node):
+        if isinstance(value, Node):
+            found.append(value)
+        elif isinstance(value, tuple):
+            found += [child for child in value if isinstance(child, Node)]
+    return found

@@ -14,12 +14,12 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import constants, defaults, names, variables
 from dsmc.frontend.typecheck.abstract_values import list_roles
 from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.resolver.namespaces import ANY
 from dsmc.frontend.typecheck.scope import Corrected, Fields, Scope, Visible
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import own, split_qualified

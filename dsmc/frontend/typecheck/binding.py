@@ -5,10 +5,11 @@ from __future__ import annotations
 from dsmc.base.frozen import replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions, names, partial_maps, sparse_sets, types
-from dsmc.frontend.typecheck.conversion import POISON
+from dsmc.frontend.typecheck.conversion import POISON, convert
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
+from dsmc.ir.system import Param
 from dsmc.ir.types import Type
 from dsmc.ir.width import can_choose_symbolically, make_domain
 
@@ -133,3 +134,46 @@ def _all_of_type(scope: Scope, written: ast.Expr, env: Env, allows_wide: bool) -
         )
         return POISON
     return x.whole(of).at(written.span)
+
+
+def parameters(
+    scope: Scope, binders: tuple[ast.Binder, ...], env: Env
+) -> tuple[tuple[Param, ...], Env]:
+    """The parameters of an action or a law."""
+    bound, inner = bind(scope, binders, None, env, allows_wide=True)
+    return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner
+
+
+def check_node_set(scope: Scope, written: ast.Expr, env: Env, default: Type) -> x.Expr:
+    """The set of the nodes in a collection. `{}` has elements of the type `default`."""
+    nodes = domain(scope, written, env)
+    match nodes.type:
+        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
+            return nodes
+        case t.Set(t.Empty()):
+            return convert(scope, nodes, t.Set(default), written.span)
+        case t.Seq(t.Role() | t.NodeId() as of) | t.Bag(t.Role() | t.NodeId() as of):
+            one = x.Local(scope.fresh("node"), of)
+            return x.Fold(
+                x.Quantifier.SET, (x.Binder(one.name, of, nodes, x.TRUE),), one, t.Set(of)
+            )
+    message = f"expected a set of nodes, found `{t.show(nodes.type)}`"
+    scope.problems.add("D301", written.span, message)
+    return POISON
+
+
+def check_nodes(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
+    """A node, an optional node or a set of nodes, as a set."""
+    e = expressions.infer(scope, written, env)
+    match e.type:
+        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
+            return e
+        case t.Role() | t.NodeId():
+            return x.Make(t.Set(e.type), (e,))
+        case t.Option(t.Role() | t.NodeId() as of):
+            one = x.Local(scope.fresh("node"), of)
+            binder = x.Binder(one.name, of, x.whole(of), x.equal(e, x.Make(e.type, (one,), 1)))
+            return x.Fold(x.Quantifier.SET, (binder,), one, t.Set(of))
+    message = f"expected a node, an optional node or a set of nodes, found `{t.show(e.type)}`"
+    scope.problems.add("D301", written.span, message)
+    return POISON

@@ -19,9 +19,9 @@ from dsmc.frontend.typecheck import (
     names,
     operators,
     partial_maps,
-    procedures,
     repeats,
     types,
+    visible_procedures,
 )
 from dsmc.frontend.typecheck.candidates import list_callables
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
@@ -100,7 +100,7 @@ def _named(scope: Scope, ident: ast.Ident, e: ast.Call, env: Env, hint: Type | N
     word = ir_names.written(name)  # a built-in has a suffix if it has a namesake
     options = functions.candidates(scope, ident, env)
     is_function = bool(options) or (Form.FUNCTION, word) in WRITTEN
-    if procedure := procedures.find(scope, name, env):
+    if procedure := visible_procedures.find(scope, name, env):
         return _refuse_procedure(scope, ident, procedure)
     is_built_in = is_function and all(is_prelude(option.node.span.source) for option in options)
     is_type_expected = hint is not None and t.EMPTY not in t.inside(

@@ -10,7 +10,8 @@ from contextlib import suppress
 from dsmc.base.budget import spend
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import constants, expressions, traffic
+from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.typecheck import constants, expressions
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
 from dsmc.frontend.typecheck.scope import (
     CONSTANT,
@@ -52,7 +53,7 @@ def _check_without_node(scope: Scope, of: Fields) -> dict[str, x.Expr]:
     env = Env({}, Mode.CODE, ghost=True)
     checked = {}
     for name, value in of.defaults.items():
-        if not any(isinstance(p, ast.OwnNode | ast.OtherNodes) for p in traffic.inside(value)):
+        if not any(isinstance(p, ast.OwnNode | ast.OtherNodes) for p in inside(value)):
             with scope.unit():
                 checked[name] = field(scope, of, name, env) or POISON
     return checked

@@ -9,9 +9,9 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Note
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import calls, expressions, field_patterns, names, roles
+from dsmc.frontend.typecheck import binding, calls, expressions, field_patterns, names
 from dsmc.frontend.typecheck.conversion import POISON, poisoned
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name
+from dsmc.frontend.typecheck.scope import Env, Mode, Scope, locate_name, role_env
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.build import apply, disj
@@ -117,8 +117,8 @@ def _build_test(
     It is `exists choice in PLACEHOLDER: …`, where a choice is a tuple of the node and the parameters.
     """
     with scope.unit(), scope.with_generics({}):
-        inside = roles.role_env(role) if role else Env({}, Mode.CODE)
-        params, _ = roles.parameters(scope, action.binders, inside)
+        inside = role_env(role) if role else Env({}, Mode.CODE)
+        params, _ = binding.parameters(scope, action.binders, inside)
 
     declared: dict[str, t.Type] = {}
     for param in params:

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import list_recordable
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import commits, expressions, messages, names, recovery
+from dsmc.frontend.typecheck import binding, commits, expressions, names, recovery
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
@@ -203,7 +203,7 @@ def _check_destinations(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
     node = expressions.infer(scope, written, env)
     if isinstance(node.type, t.Role | t.NodeId):
         return x.Make(t.Set(node.type), (node,)).at(written.span)
-    return node if node == POISON else messages.check_node_set(scope, written, env, env.me.type)
+    return node if node == POISON else binding.check_node_set(scope, written, env, env.me.type)
 
 
 def _delegate(

@@ -338,3 +338,8 @@ def _with_locals(scope: Scope, e: ast.ValueWithLocals, env: Env, hint: Type | No
     for name, value in reversed(lets):
         result = x.Let(name, value, result, result.type).at(e.span)
     return result
+
+
+def guard(scope: Scope, when: ast.Expr | None, env: Env) -> x.Expr:
+    """A guard; without one, true."""
+    return x.TRUE if when is None else truth(scope, when, env, "the guard")

@@ -13,11 +13,10 @@ from dsmc.frontend.typecheck import (
     expressions,
     misconfigured,
     properties,
-    roles,
 )
 from dsmc.frontend.typecheck.elsewhere import a_fault
 from dsmc.frontend.typecheck.expansion.threads import Task
-from dsmc.frontend.typecheck.scope import CONSTANT, Mode, Scope
+from dsmc.frontend.typecheck.scope import CONSTANT, Mode, Scope, role_env
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.access import reads_state, uses_enabled
@@ -109,7 +108,7 @@ def _condition(scope: Scope, fault: Fault, written: ast.Expr | None) -> x.Expr:
     """`when …` can read what a property can, and the node or message that the fault strikes."""
     env = properties.PROPERTY
     if fault.role and fault.name != "outage":
-        env = roles.role_env(fault.role, Mode.PROPERTY)
+        env = role_env(fault.role, Mode.PROPERTY)
     is_component = (fault.name, fault.message) in scope.fault_handlers
     if FAULTS[fault.name].takes is Takes.MESSAGE and not is_component:
         env = env.bind("from", x.Local(FROM, scope.node_type()))
@@ -117,7 +116,7 @@ def _condition(scope: Scope, fault: Fault, written: ast.Expr | None) -> x.Expr:
         for name, of in scope.fields[fault.message].types.items() if fault.message else ():
             env = env.bind(name, x.Local(own(f"field.{name}"), of))
     with scope.unit():
-        condition = roles.guard(scope, written, env)
+        condition = expressions.guard(scope, written, env)
     if written and any(isinstance(e, x.Global) and e.name == NETWORK for e in x.walk(condition)):
         help = "for a crash under load, use `cascade`"
         scope.problems.add("D405", written.span, "a fault cannot depend on `network`", help=help)

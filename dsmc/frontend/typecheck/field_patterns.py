@@ -9,8 +9,16 @@ from typing import TypeAlias
 from dsmc.base.frozen import Frozen, Node, replace
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.typecheck import alternatives, constructors, expressions, patterns
+from dsmc.frontend.typecheck import (
+    alternatives,
+    constructors,
+    expressions,
+    patterns,
+    repeats,
+    types,
+)
 from dsmc.frontend.typecheck.conversion import POISON, convert, poisoned
+from dsmc.frontend.typecheck.elsewhere import a_type
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -259,3 +267,63 @@ def _check_compared(
         if common is not None and common != of:
             return convert(scope, value, common, written.span)
     return expressions.check(scope, written, env, of, what)
+
+
+def order_arguments(
+    scope: Scope, written: ast.Pattern, kind: t.MessageKind
+) -> list[ast.Expr | None]:
+    """The pattern's argument for each field; None where it has none."""
+    fields = [name for name, _ in kind.fields]
+    if not written.arguments:
+        return [None] * len(fields)
+    given: list[ast.Expr | None] = [None] * len(fields)
+    typed: list[ast.NamedArgument] = []
+    for place, argument in enumerate(written.arguments):
+        if isinstance(argument, ast.NamedArgument) and _is_typed(scope, argument, kind):
+            value: ast.Expr = ast.Name(argument.name).at(argument.name.span)
+            place = fields.index(argument.name.text) if argument.name.text in fields else place
+            typed.append(argument)
+            scope.forgiven |= {argument.name.text}
+        elif isinstance(argument, ast.NamedArgument):
+            if argument.name.text not in fields:
+                scope.unknown(
+                    argument.name.text, argument.span, f"field of `{kind.name}`", fields, few=True
+                )
+                continue
+            place = fields.index(argument.name.text)
+            value = argument.value
+        else:
+            value = argument
+        if place < len(fields):
+            if given[place] not in (None, ast.Name(ast.Ident("_"))):
+                repeats.report_repeat(scope, fields[place], argument.span)
+            given[place] = value
+    if typed:
+        plain = ", ".join(value.span.text if value else "_" for value in given)
+        help = f"the message declares the types; to bind its fields, write `{kind.name}({plain})`"
+        message = "a field pattern takes a value to match, not a type"
+        scope.problems.add("D301", typed[0].span, message, help=help)
+    if len(written.arguments) > len(fields) or (
+        len(written.arguments) < len(fields)
+        and not any(isinstance(a, ast.NamedArgument) for a in written.arguments)
+    ):
+        scope.problems.add(
+            "D311",
+            written.span,
+            f"`{kind.name}` has {len(fields)} field{'s' * (len(fields) != 1)}",
+            help="use `_` to ignore a field",
+        )
+    return given
+
+
+def _is_typed(scope: Scope, field: ast.NamedArgument, kind: t.MessageKind) -> bool:
+    """Is `name: T` written as in a declaration? A field that holds a set can be equal to a type."""
+    fields = dict(kind.fields)
+    if isinstance(fields.get(field.name.text), t.Set):
+        return False
+    match field.value:
+        case ast.Name(ident) if field.name.text not in fields and a_type(ident.text):
+            return True
+        case ast.Name(ident):
+            return types.lookup(scope, ident.text, ident.span) is not None
+    return isinstance(field.value, ast.Interval | ast.GenericType)

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import NamedTuple, TypeAlias
 
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import constants, sparse_sets, types
 from dsmc.frontend.typecheck.scope import Corrected, Scope
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import types as t

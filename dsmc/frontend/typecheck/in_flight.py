@@ -6,11 +6,11 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import (
+    binding,
     calls,
     expressions,
     field_patterns,
     functions,
-    messages,
     names,
     repeats,
     types,
@@ -48,7 +48,7 @@ def select(scope: Scope, arguments: calls.Arguments, env: Env, span: Span) -> x.
             scope.problems.add("D311", argument.span, "`network` takes only `from: …` and `to: …`")
             return POISON
         end = x.Field(envelope, 0, _ENDS.index(argument.name.text), node)
-        nodes = convert(scope, messages.check_nodes(scope, argument.value, env), t.Set(node), span)
+        nodes = convert(scope, binding.check_nodes(scope, argument.value, env), t.Set(node), span)
         conditions.append(x.Apply(Op.IN, (end, nodes), t.BOOL))
         given_ends.append((argument.name.text, argument.span))
     repeats.check_names(scope, given_ends)
@@ -77,7 +77,9 @@ def contains(scope: Scope, e: ast.Binary, env: Env) -> x.Expr | None:
 
     message = x.Local(scope.fresh("message"), bag.type.of)
     kind = scope.messages[case]
-    given = messages.order_arguments(scope, ast.Pattern(name, arguments).at(e.left.span), kind)
+    given = field_patterns.order_arguments(
+        scope, ast.Pattern(name, arguments).at(e.left.span), kind
+    )
     tests: list[x.Expr] = [x.IsCase(message, case)]
     for index, (written, (_, of)) in enumerate(zip(given, kind.fields, strict=True)):
         if written is not None:

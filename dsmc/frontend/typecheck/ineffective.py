@@ -10,12 +10,13 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion import list_idle_blocks
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.pinned_network import list_exceptions
-from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
+from dsmc.frontend.typecheck.traffic import mentions_suspects
 
 
 def report_ineffective(what: str, span: Span, reason: str, help: str = "remove it") -> Diagnostic:

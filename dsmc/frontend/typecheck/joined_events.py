@@ -18,7 +18,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.components import STORE, STORE_READS, STORE_WRITES
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import places, procedures, statements, traffic
+from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.typecheck import places, statements, visible_procedures
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -49,10 +50,10 @@ def list_operations(
 ) -> list[tuple[ast.Call, ast.Procedure]]:
     """Return the calls of a standard `Store` that the user has written in a block."""
     operations = []
-    for node in traffic.inside(body):
+    for node in inside(body):
         if not (isinstance(node, ast.Call) and isinstance(node.function, ast.Name)):
             continue
-        callee = procedures.find(scope, node.function.ident.text, frame.env)
+        callee = visible_procedures.find(scope, node.function.ident.text, frame.env)
         is_of_store = callee and callee.span.source.name == STORE.source_name
         if callee and is_of_store and callee.needs_thread and not callee.is_callback:
             operations.append((node, callee))
@@ -71,7 +72,7 @@ def check_block(scope: Scope, written: ast.Block, frame: Frame) -> s.Block:
     if name not in (*STORE_READS, *STORE_WRITES):
         _reject(scope, call.span, f"events cannot join `{name}`", "record them after the call")
         return ()
-    for node in traffic.inside(written):
+    for node in inside(written):
         if isinstance(node, _JUMPS):
             _reject_client_step(scope, node.span)
             return ()

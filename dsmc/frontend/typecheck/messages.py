@@ -16,13 +16,11 @@ from dsmc.frontend.typecheck import (
     field_patterns,
     names,
     patterns,
-    repeats,
-    roles,
     statements,
     types,
 )
 from dsmc.frontend.typecheck.conversion import OPEN, POISON, as_only_node, convert
-from dsmc.frontend.typecheck.elsewhere import a_message, a_type
+from dsmc.frontend.typecheck.elsewhere import a_message
 from dsmc.frontend.typecheck.expansion.markers import BoundName
 from dsmc.frontend.typecheck.scope import Corrected, Env, Scope
 from dsmc.ir import expr as x
@@ -68,25 +66,9 @@ def sending(
             _expect(scope, node, (t.Role, t.NodeId), to.span, "a node", _one_of(node.type))
             return (s.Send(message, env.me, node),)
         case ast.Broadcast(_, to):
-            return (s.Broadcast(message, env.me, check_node_set(scope, to, env, env.me.type)),)
-
-
-def check_node_set(scope: Scope, written: ast.Expr, env: Env, default: Type) -> x.Expr:
-    """The set of the nodes in a collection. `{}` has elements of the type `default`."""
-    nodes = binding.domain(scope, written, env)
-    match nodes.type:
-        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
-            return nodes
-        case t.Set(t.Empty()):
-            return convert(scope, nodes, t.Set(default), written.span)
-        case t.Seq(t.Role() | t.NodeId() as of) | t.Bag(t.Role() | t.NodeId() as of):
-            one = x.Local(scope.fresh("node"), of)
-            return x.Fold(
-                x.Quantifier.SET, (x.Binder(one.name, of, nodes, x.TRUE),), one, t.Set(of)
+            return (
+                s.Broadcast(message, env.me, binding.check_node_set(scope, to, env, env.me.type)),
             )
-    message = f"expected a set of nodes, found `{t.show(nodes.type)}`"
-    scope.problems.add("D301", written.span, message)
-    return POISON
 
 
 def _one_of(nodes: t.Type) -> str:
@@ -166,7 +148,7 @@ def matched(scope: Scope, receiver: ast.Receiver, env: Env) -> Matched | None:
     bound: list[x.Expr] = []
     env, senders = _sender(scope, receiver, raw, env, bound)
     checker = field_patterns.FieldChecker(scope, env, (receiver.when, receiver.body))
-    checker.check(order_arguments(scope, written, kind), kind)
+    checker.check(field_patterns.order_arguments(scope, written, kind), kind)
     parts = (*checker.fields, *checker.nested.values())
     names_, equal = tuple(part.name for part in parts), tuple(part.equal for part in parts)
     pattern = s.Pattern(kind.name, names_, equal, raw.name, raw_type, senders)
@@ -197,11 +179,11 @@ def _sender(
         written, name = ast.Name(name).at(name.span), None
     if name is None:
         assert written is not None
-        return env, _among(scope, raw, check_nodes(scope, written, env), written.span)
+        return env, _among(scope, raw, binding.check_nodes(scope, written, env), written.span)
     value: x.Expr = raw
     condition: x.Expr = x.TRUE
     if written is not None:
-        domain = check_node_set(scope, written, env, raw.type)
+        domain = binding.check_node_set(scope, written, env, raw.type)
         if isinstance(domain.type, t.Set):
             condition = _among(scope, raw, domain, written.span)
             value = convert(scope, raw, domain.type.of, written.span)
@@ -209,23 +191,6 @@ def _sender(
         return env, condition
     bound.append(value)
     return env.bind(name.text, value), condition
-
-
-def check_nodes(scope: Scope, written: ast.Expr, env: Env) -> x.Expr:
-    """A node, an optional node or a set of nodes, as a set."""
-    e = expressions.infer(scope, written, env)
-    match e.type:
-        case t.Unknown() | t.Set(t.Role() | t.NodeId()):
-            return e
-        case t.Role() | t.NodeId():
-            return x.Make(t.Set(e.type), (e,))
-        case t.Option(t.Role() | t.NodeId() as of):
-            one = x.Local(scope.fresh("node"), of)
-            binder = x.Binder(one.name, of, x.whole(of), x.equal(e, x.Make(e.type, (one,), 1)))
-            return x.Fold(x.Quantifier.SET, (binder,), one, t.Set(of))
-    message = f"expected a node, an optional node or a set of nodes, found `{t.show(e.type)}`"
-    scope.problems.add("D301", written.span, message)
-    return POISON
 
 
 def _among(scope: Scope, raw: x.Local, domain: x.Expr, span: Span) -> x.Expr:
@@ -238,66 +203,6 @@ def _among(scope: Scope, raw: x.Local, domain: x.Expr, span: Span) -> x.Expr:
     return x.Apply(Op.IN, (sender, nodes), t.BOOL).at(span)
 
 
-def order_arguments(
-    scope: Scope, written: ast.Pattern, kind: t.MessageKind
-) -> list[ast.Expr | None]:
-    """The pattern's argument for each field; None where it has none."""
-    fields = [name for name, _ in kind.fields]
-    if not written.arguments:
-        return [None] * len(fields)
-    given: list[ast.Expr | None] = [None] * len(fields)
-    typed: list[ast.NamedArgument] = []
-    for place, argument in enumerate(written.arguments):
-        if isinstance(argument, ast.NamedArgument) and _is_typed(scope, argument, kind):
-            value: ast.Expr = ast.Name(argument.name).at(argument.name.span)
-            place = fields.index(argument.name.text) if argument.name.text in fields else place
-            typed.append(argument)
-            scope.forgiven |= {argument.name.text}
-        elif isinstance(argument, ast.NamedArgument):
-            if argument.name.text not in fields:
-                scope.unknown(
-                    argument.name.text, argument.span, f"field of `{kind.name}`", fields, few=True
-                )
-                continue
-            place = fields.index(argument.name.text)
-            value = argument.value
-        else:
-            value = argument
-        if place < len(fields):
-            if given[place] not in (None, ast.Name(ast.Ident("_"))):
-                repeats.report_repeat(scope, fields[place], argument.span)
-            given[place] = value
-    if typed:
-        plain = ", ".join(value.span.text if value else "_" for value in given)
-        help = f"the message declares the types; to bind its fields, write `{kind.name}({plain})`"
-        message = "a field pattern takes a value to match, not a type"
-        scope.problems.add("D301", typed[0].span, message, help=help)
-    if len(written.arguments) > len(fields) or (
-        len(written.arguments) < len(fields)
-        and not any(isinstance(a, ast.NamedArgument) for a in written.arguments)
-    ):
-        scope.problems.add(
-            "D311",
-            written.span,
-            f"`{kind.name}` has {len(fields)} field{'s' * (len(fields) != 1)}",
-            help="use `_` to ignore a field",
-        )
-    return given
-
-
-def _is_typed(scope: Scope, field: ast.NamedArgument, kind: t.MessageKind) -> bool:
-    """Is `name: T` written as in a declaration? A field that holds a set can be equal to a type."""
-    fields = dict(kind.fields)
-    if isinstance(fields.get(field.name.text), t.Set):
-        return False
-    match field.value:
-        case ast.Name(ident) if field.name.text not in fields and a_type(ident.text):
-            return True
-        case ast.Name(ident):
-            return types.lookup(scope, ident.text, ident.span) is not None
-    return isinstance(field.value, ast.Interval | ast.GenericType)
-
-
 # ---------------------------------------------------------------- receiving
 
 
@@ -307,7 +212,7 @@ def receive(scope: Scope, written: ast.Receive, frame: Frame) -> tuple[s.Stateme
     for arm in written.arms:
         match arm:
             case ast.TimeoutArm(body, when, after):
-                guard = roles.guard(scope, when, frame.env)
+                guard = expressions.guard(scope, when, frame.env)
                 ticks = durations.check_timeout(scope, after, guard, frame.env) if after else None
                 made = s.Arm(None, guard, statements.block(scope, body, frame), ticks)
                 arms.append(made.at(arm.span))
@@ -323,7 +228,7 @@ def _arm(scope: Scope, arm: ast.MessageArm, frame: Frame) -> s.Arm | None:
     if found is None:
         return None
     inner = replace(frame, env=found.env, sender=found.sender)
-    when = found.on_arrival(roles.guard(scope, arm.when, found.env))
+    when = found.on_arrival(expressions.guard(scope, arm.when, found.env))
     body = found.enclose(statements.block(scope, arm.body, inner))
     return s.Arm(found.pattern, when, body).at(arm.span)
 
@@ -510,7 +415,7 @@ def _collect(scope: Scope, written: ast.Collect, frame: Frame) -> s.Collect | No
     if made is None:
         return None
     of, env = made
-    when = roles.guard(scope, written.when, env)
+    when = expressions.guard(scope, written.when, env)
     body = statements.block(scope, written.body, replace(frame, env=env))
     arm = s.Collect(of.count, of.pattern, of.element, of.name, of.type, body, when)
     return arm.at(written.span)

@@ -8,12 +8,12 @@ from dsmc.base.diagnostics import Problems
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import constants, protocol, types
 from dsmc.frontend.typecheck.expansion import expand
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import scope_of
 from dsmc.frontend.typecheck.scope import Scope
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 

@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import places, statements, traffic
+from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.typecheck import places, statements
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import stmt as s
 from dsmc.ir.stmt import Transact
@@ -35,7 +36,7 @@ def check_block(scope: Scope, written: ast.OnCommit, frame: Frame) -> s.Block:
     if frame.style is not statements.Style.PROCESS:
         _refuse_without_transaction(scope, head, "this code runs as one step")
         return ()
-    parts = traffic.inside(written.body)
+    parts = inside(written.body)
     if refused := [part for part in parts if isinstance(part, _WAITING | _MISPLACED)]:
         for part in refused:
             _refuse_part(scope, part, waits=isinstance(part, _WAITING))

@@ -8,11 +8,12 @@ from dsmc.base.diagnostics import Diagnostic, Note, did_you_mean
 from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import constructors
 from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName
 from dsmc.frontend.typecheck.resolver.errors import choose_new_name, rename_at
 from dsmc.frontend.typecheck.scope import Scope, locate_name
-from dsmc.frontend.typecheck.traffic import inside, is_capitalised
+from dsmc.frontend.typecheck.traffic import is_capitalised
 from dsmc.ir import types as t
 from dsmc.ir.types import Type
 

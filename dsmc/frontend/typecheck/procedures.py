@@ -9,6 +9,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.prelude.components import STORE
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import (
     calls,
     events,
@@ -17,9 +18,9 @@ from dsmc.frontend.typecheck import (
     patterns,
     results,
     statements,
-    traffic,
     types,
     variables,
+    visible_procedures,
 )
 from dsmc.frontend.typecheck.conversion import convert
 from dsmc.frontend.typecheck.scope import Env, Mode, Scope
@@ -33,28 +34,11 @@ if TYPE_CHECKING:
     from dsmc.frontend.typecheck.statements import Frame
 
 
-def find(scope: Scope, name: str, env: Env) -> ast.Procedure | None:
-    """The procedure of a name that can be called here."""
-    members = scope.role_members.get(env.role.name, {}) if env.role else {}
-    for found in (members.get(name), scope.declared.get(name)):
-        if found and isinstance(found.node, ast.Procedure):
-            return found.node
-    return None
-
-
-def known(scope: Scope, env: Env) -> list[str]:
-    """The names of all procedures that can be called here."""
-    tables = [scope.declared]
-    if env.role is not None:
-        tables.append(scope.role_members.get(env.role.name, {}))
-    return [n for table in tables for n, d in table.items() if isinstance(d.node, ast.Procedure)]
-
-
 def call(
     scope: Scope, ident: ast.Ident, arguments: calls.Arguments, frame: Frame, span: Span
 ) -> tuple[s.Statement, ...]:
     """A call of a procedure."""
-    node = find(scope, ident.text, frame.env)
+    node = visible_procedures.find(scope, ident.text, frame.env)
     assert node is not None
     functions.check_capture(scope, node, span)
     is_in_one_step = frame.style is not statements.Style.PROCESS
@@ -152,7 +136,7 @@ def changes_ghosts_only(
 ) -> bool:
     """Does a statement change only ghost variables, `or_histories`? It is `within` these procedures."""
     return _assigns_ghosts_only(scope, written, env, within, or_histories=or_histories) and not any(
-        results.find_callee(scope, part, env) for part in traffic.inside(written)
+        results.find_callee(scope, part, env) for part in inside(written)
     )
 
 
@@ -167,7 +151,7 @@ def _assigns_ghosts_only(
     spend()
     match written:
         case ast.CallStatement(ast.Call(ast.Name(ident))):
-            called = find(scope, ident.text, env)
+            called = visible_procedures.find(scope, ident.text, env)
             if called is None or ident.text in within:
                 return False
             return changes_ghosts_only(

@@ -8,6 +8,7 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed, list_files
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import (
     assumptions,
     binding,
@@ -29,7 +30,6 @@ from dsmc.frontend.typecheck import (
     roles,
     sagas,
     statements,
-    traffic,
     types,
     variables,
 )
@@ -43,9 +43,7 @@ from dsmc.frontend.typecheck.pinned_network import check_pinned_network
 from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.resolver.errors import drop_errors_of_duplicates
-from dsmc.frontend.typecheck.roles import role_env
-from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope
-from dsmc.frontend.typecheck.traffic import inside
+from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope, role_env
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -289,7 +287,7 @@ def _assume(scope: Scope, node: ast.Assume) -> None:
         return
     used = {
         n.ident.text
-        for n in traffic.inside(node.condition)
+        for n in inside(node.condition)
         if isinstance(n, ast.Name) and n.ident.text in scope.constants
     }
     values = ", ".join(f"{name} = {scope.constants[name].value}" for name in sorted(used))
@@ -369,9 +367,9 @@ def _starts(scope: Scope, items: Items) -> tuple[Block, ...]:
 
 def _action(scope: Scope, node: ast.Action, doc: str) -> y.Action:
     with scope.unit():
-        params, env = roles.parameters(scope, node.binders, Env({}, Mode.CODE))
+        params, env = binding.parameters(scope, node.binders, Env({}, Mode.CODE))
         scope.action_parameters["", node.name.text] = params
-        guard = roles.guard(scope, node.when, env)
+        guard = expressions.guard(scope, node.when, env)
         body = statements.block(scope, node.body, statements.Frame(env, statements.Style.STEP))
     name = node.name.text
     fairness = y.Fairness(node.fairness)

@@ -9,6 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck import (
     binding,
     constants,
@@ -19,12 +20,18 @@ from dsmc.frontend.typecheck import (
     first_state,
     patterns,
     repeats,
-    roles,
     temporal,
-    traffic,
     types,
 )
-from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope, locate_name
+from dsmc.frontend.typecheck.scope import (
+    CONSTANT,
+    Corrected,
+    Env,
+    Mode,
+    Scope,
+    locate_name,
+    role_env,
+)
 from dsmc.ir import expr as x
 from dsmc.ir import names as ir_names
 from dsmc.ir import system as y
@@ -60,7 +67,7 @@ def check_property(scope: Scope, node: ast.Declaration, parsed: Parsed) -> list[
 
 def _for_each_node(scope: Scope, node: ast.Formula, role: t.Role, doc: str) -> y.Property:
     with scope.unit():
-        env = replace(roles.role_env(role, Mode.PROPERTY), ghost=True)
+        env = replace(role_env(role, Mode.PROPERTY), ghost=True)
         made = _formula(scope, node, env, doc).at(node.name.span)
     binder = x.Binder(SELF, role, x.whole(role), x.TRUE)
     if isinstance(made, y.Temporal):
@@ -82,7 +89,7 @@ def _property(scope: Scope, node: ast.Declaration, doc: str) -> y.Property | Non
         case ast.WitnessAction(name, dotted):
             return _fires(scope, name.text, dotted, doc)
         case ast.Law(name, binders, value):
-            params, env = roles.parameters(scope, binders, Env({}, Mode.PURE))
+            params, env = binding.parameters(scope, binders, Env({}, Mode.PURE))
             return y.Law(name.text, params, expressions.truth(scope, value, env, "a law"), doc)
         case ast.LeadsTo(name):
             return y.Temporal(name.text, "leads to", _leads_to(scope, node), doc)
@@ -303,7 +310,7 @@ def _may_time_out(scope: Scope, role: str) -> bool:
         for name, declared in scope.declared.items()
         if role in ("", name) or isinstance(declared.node, ast.Procedure)
     )
-    return any(isinstance(part, ast.TimeoutArm) for node in code for part in traffic.inside(node))
+    return any(isinstance(part, ast.TimeoutArm) for node in code for part in inside(node))
 
 
 def _list_hosts(scope: Scope, name: str) -> tuple[str, ...]:

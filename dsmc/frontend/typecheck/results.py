@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from dsmc.base.frozen import Node, replace
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, procedures, traffic, types
+from dsmc.frontend.syntax.rewriting import children
+from dsmc.frontend.typecheck import expressions, procedures, types, visible_procedures
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
@@ -53,7 +54,7 @@ def find_callee(scope: Scope, node: Node, env: Env) -> ast.Procedure | None:
     """The procedure that a node calls, if it returns a value."""
     match node:
         case ast.Call(ast.Name(ident)):
-            callee = procedures.find(scope, ident.text, env)
+            callee = visible_procedures.find(scope, ident.text, env)
             if callee and callee.result:
                 return callee
     return None
@@ -151,7 +152,7 @@ def may_fall_through(node: Node | None) -> bool:
         case ast.Interruptible(body):
             return may_fall_through(body)
         case ast.TryStatement():
-            return any(map(may_fall_through, traffic.children(node)))
+            return any(map(may_fall_through, children(node)))
         case ast.Either(parts) | ast.Receive(parts) | ast.MatchStatement(_, parts):
             return any(may_fall_through(getattr(part, "body", part)) for part in parts)
         case (
@@ -166,4 +167,4 @@ def may_fall_through(node: Node | None) -> bool:
 def _breaks(node: Node) -> bool:
     if isinstance(node, ast.Loop | ast.WhileStatement | ast.ForStatement):
         return False
-    return isinstance(node, ast.BreakStatement) or any(map(_breaks, traffic.children(node)))
+    return isinstance(node, ast.BreakStatement) or any(map(_breaks, children(node)))

@@ -21,12 +21,12 @@ from dsmc.frontend.typecheck import (
 )
 from dsmc.frontend.typecheck.expansion import Expanded
 from dsmc.frontend.typecheck.expansion.threads import Task
-from dsmc.frontend.typecheck.scope import Env, Mode, Scope
+from dsmc.frontend.typecheck.scope import Env, Scope, role_env
 from dsmc.frontend.typecheck.statements import Frame, Style
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import ON_START, SELF, THREAD
+from dsmc.ir.names import ON_START, THREAD
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import (
     Clock,
@@ -38,7 +38,7 @@ from dsmc.ir.protocol import (
     RoleCode,
 )
 from dsmc.ir.stmt import Block
-from dsmc.ir.system import Fairness, Param
+from dsmc.ir.system import Fairness
 
 
 class _Code:
@@ -67,11 +67,6 @@ def check_role(scope: Scope, node: ast.Role, role: t.Role, parsed: Parsed) -> Ro
     ).at(node.name.span)  # fmt: skip
 
 
-def role_env(role: t.Role, mode: Mode = Mode.CODE) -> Env:
-    """The environment of a role's code."""
-    return Env({SELF: x.Local(SELF, role)}, mode, role)
-
-
 def _member(
     scope: Scope, member: ast.RoleMember, role: t.Role, parsed: Parsed, code: _Code
 ) -> None:
@@ -95,7 +90,9 @@ def _member(
                 scope.problems.add("D202", member.span, "a role can have only one `on start`")
             code.actions.append(_on_start(scope, member, step))
         case ast.Hook(event, when, body):
-            made_hook = Hook(guard(scope, when, env), statements.block(scope, body, step))
+            made_hook = Hook(
+                expressions.guard(scope, when, env), statements.block(scope, body, step)
+            )
             if event == "crash":
                 _check_no_sync(scope, made_hook.body)
             code.hooks[event].append(made_hook.at(member.span))
@@ -120,11 +117,13 @@ def _is_turned_off(scope: Scope, step: ast.Action | ast.Timeout, parsed: Parsed,
     if step.binders or not is_closed or step.name.text in scope.mutated:
         return False
     with scope.unit():
-        return is_false(guard(scope, step.when, env), scope.functions)
+        return is_false(expressions.guard(scope, step.when, env), scope.functions)
 
 
 def _on_start(scope: Scope, hook: ast.Hook, frame: Frame) -> RoleAction:
-    body = s.If(guard(scope, hook.when, frame.env), statements.block(scope, hook.body, frame))
+    body = s.If(
+        expressions.guard(scope, hook.when, frame.env), statements.block(scope, hook.body, frame)
+    )
     block = (body,) if hook.when else body.then
     return RoleAction(ON_START, (), x.TRUE, block, Fairness.WEAK, False).at(hook.span)
 
@@ -163,11 +162,6 @@ def _syncs(scope: Scope, st: s.Statement) -> bool:
     return any(_syncs(scope, inner) for inner in s.walk(scope.procs[st.procedure].body))
 
 
-def guard(scope: Scope, when: ast.Expr | None, env: Env) -> x.Expr:
-    """A guard; without one, true."""
-    return x.TRUE if when is None else expressions.truth(scope, when, env, "the guard")
-
-
 def _head(whole: Span, name: Span) -> Span:
     return Span(whole.source, whole.start, name.end)
 
@@ -177,7 +171,7 @@ def _handler(scope: Scope, member: ast.Handler, frame: Frame) -> Handler | None:
     if found is None:
         return None
     inner = replace(frame, env=found.env, sender=found.sender)
-    when = found.on_arrival(guard(scope, member.when, found.env))
+    when = found.on_arrival(expressions.guard(scope, member.when, found.env))
     body = found.enclose(statements.block(scope, member.body, inner))
     return Handler(found.pattern, when, body).at(_head(member.span, member.pattern.span))
 
@@ -187,7 +181,7 @@ def _quorum_handler(scope: Scope, member: ast.QuorumHandler, frame: Frame) -> Qu
     if made is None:
         return None
     found, env = made
-    when = guard(scope, member.when, env)
+    when = expressions.guard(scope, member.when, env)
     body = statements.block(scope, member.body, replace(frame, env=env))
     return QuorumHandler(
         found.count, found.pattern, found.element, found.name, found.type, when, body
@@ -195,26 +189,18 @@ def _quorum_handler(scope: Scope, member: ast.QuorumHandler, frame: Frame) -> Qu
 
 
 def _action(scope: Scope, member: ast.Action | ast.Timeout, frame: Frame, doc: str) -> RoleAction:
-    params, env = parameters(scope, member.binders, frame.env)
+    params, env = binding.parameters(scope, member.binders, frame.env)
     assert env.role is not None
     scope.action_parameters[env.role.name, member.name.text] = params
     if isinstance(member, ast.Timeout):  # the order decides how local names are numbered
-        when = guard(scope, member.when, env)
+        when = expressions.guard(scope, member.when, env)
         body = statements.block(scope, member.body, replace(frame, env=env))
         made = RoleAction(member.name.text, params, when, body, Fairness.WEAK, True, doc)
     else:
         body = statements.block(scope, member.body, replace(frame, env=env))
-        when, fairness = guard(scope, member.when, env), Fairness(member.fairness)
+        when, fairness = expressions.guard(scope, member.when, env), Fairness(member.fairness)
         made = RoleAction(member.name.text, params, when, body, fairness, False, doc)
     return replace(made, is_shared=member.is_shared).at(_head(member.span, member.name.span))
-
-
-def parameters(
-    scope: Scope, binders: tuple[ast.Binder, ...], env: Env
-) -> tuple[tuple[Param, ...], Env]:
-    """The parameters of an action or a law."""
-    bound, inner = binding.bind(scope, binders, None, env, allows_wide=True)
-    return tuple(Param(b.name, b.type, b.domain, b.where).at(b.span) for b in bound), inner
 
 
 def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str) -> Process:
@@ -244,7 +230,7 @@ def _process(scope: Scope, member: ast.Process, env: Env, before: int, doc: str)
             scope.problems.add("D546", trigger.name.span, message, help=help)
         action = _action(scope, trigger, frame, doc)
         body = _run_action(scope, action, trigger, member.body, frame)
-    due = guard(scope, member.is_due, env) if member.is_due else x.FALSE
+    due = expressions.guard(scope, member.is_due, env) if member.is_due else x.FALSE
     return replace(made, body=body, is_task=True, action=action, is_due=due, title=member.title)
 
 

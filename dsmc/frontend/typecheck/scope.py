@@ -17,7 +17,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.history import History
-from dsmc.ir.names import numbered, split_qualified, written
+from dsmc.ir.names import SELF, numbered, split_qualified, written
 from dsmc.ir.protocol import LabelTest, Proc
 from dsmc.ir.system import EventDecl, Function, Param, Variable
 from dsmc.ir.types import Type
@@ -409,3 +409,8 @@ def locate_name(node: Node) -> Span:
     """Where the name of a declaration stands."""
     name = getattr(node, "name", None)
     return name.span if isinstance(name, ast.Ident) else node.span
+
+
+def role_env(role: t.Role, mode: Mode = Mode.CODE) -> Env:
+    """The environment of a role's code."""
+    return Env({SELF: x.Local(SELF, role)}, mode, role)

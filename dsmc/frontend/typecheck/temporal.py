@@ -12,7 +12,8 @@ from functools import reduce
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import binding, expressions, first_state, traffic
+from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.typecheck import binding, expressions, first_state
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -39,7 +40,7 @@ def formula(scope: Scope, written: ast.Expr, env: Env) -> Formula:
 def _is_temporal(written: ast.Expr) -> bool:
     return any(
         isinstance(part, ast.Temporal) or (isinstance(part, ast.Binary) and part.op == "until")
-        for part in traffic.inside(written)
+        for part in inside(written)
     )
 
 

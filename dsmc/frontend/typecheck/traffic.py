@@ -9,8 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
-from dsmc.base.budget import spend
-from dsmc.base.frozen import Node, cache_on_node
+from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -165,37 +164,6 @@ def labels(code: tuple[Node, ...]) -> set[str]:
     return {node.label for part in code for node in inside(part) if isinstance(node, ast.Labelled)}
 
 
-def inside(node: Node) -> Iterator[Node]:
-    """A node of the syntax tree and all nodes in it."""
-    return iter((node, *_list_descendants(node)))
-
-
 def mentions_suspects(nodes: Iterable[Node]) -> bool:
     """Is one of the nodes the name `suspects`, as written or as expanded?"""
     return any(isinstance(node, ast.Ident) and written(node.text) == "suspects" for node in nodes)
-
-
-@cache_on_node
-def _list_descendants(node: Node) -> list[Node]:
-    found, waiting = [], children(node)[::-1]
-    while waiting:
-        found.append(part := waiting.pop())
-        if type(part) in (ast.Procedure, ast.Function):  # roles share those of a component
-            found += _list_descendants(part)
-        elif type(part) is ast.Ident:  # the most frequent node has no children
-            spend()
-        else:
-            waiting += children(part)[::-1]
-    return found
-
-
-def children(node: Node) -> list[Node]:
-    """Return the nodes directly in a node of the syntax tree."""
-    spend()
-    found = []
-    for value in node._key(node):
-        if isinstance(value, Node):
-            found.append(value)
-        elif isinstance(value, tuple):
-            found += [child for child in value if isinstance(child, Node)]
-    return found

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck import expressions, procedures
+from dsmc.frontend.typecheck import expressions, procedures, visible_procedures
 from dsmc.frontend.typecheck.expansion.markers import TransactionCall
 from dsmc.frontend.typecheck.scope import Scope
 from dsmc.ir import expr as x
@@ -23,7 +23,7 @@ def check_call(scope: Scope, call: TransactionCall, frame: Frame) -> s.Block:
     undo: ast.Ident | None = None
     match call.kind, call.arguments:
         case "begin", (key, ast.Name(undo)):
-            is_valid = procedures.find(scope, undo.text, frame.env) is not None
+            is_valid = visible_procedures.find(scope, undo.text, frame.env) is not None
         case "commit" | "abort", (key,):
             is_valid = True
         case "detach" | "expect", ():

@@ -9,12 +9,13 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.threads import add_callers
 from dsmc.frontend.typecheck.ineffective import find_ineffective
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import check_spec
-from dsmc.frontend.typecheck.traffic import ANY, inside, kind_of
+from dsmc.frontend.typecheck.traffic import ANY, kind_of
 
 #: Where a kind of message is first mentioned so.
 Places = dict[str, Span]

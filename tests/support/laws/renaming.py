@@ -25,10 +25,10 @@ from dsmc.frontend.compile import compile_job
 from dsmc.frontend.prelude.library import is_clock_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords, reserved_words
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import ANY, CALLED, CASES, PROPERTIES, STATE, STEPS
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.ops import WRITTEN
 from dsmc.search.native.checkpoint.systems import hash_system
 from tests.support.common import ROOT

@@ -7,9 +7,9 @@ from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree
-from dsmc.frontend.typecheck.traffic import inside
 
 
 def assign_instances(

@@ -10,6 +10,7 @@ from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier
@@ -17,7 +18,6 @@ from dsmc.frontend.typecheck.expansion.markers import BoundName, CaseName, Joint
 from dsmc.frontend.typecheck.expansion.threads import calls, mark_thread_counts
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree, UsedComponent
 from dsmc.frontend.typecheck.resolver.namespaces import CALLED, STEPS, Namespace
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir.names import ON_START, name_stand_in, numbered
 
 #: What a component declares once for all roles that use an instance.

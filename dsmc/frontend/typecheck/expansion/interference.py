@@ -11,13 +11,14 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,
     resolve_network,
 )
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.traffic import inside, mentions_suspects
+from dsmc.frontend.typecheck.traffic import mentions_suspects
 from dsmc.ir.protocol import Detector
 
 _N = TypeVar("_N", bound=Node)

@@ -11,6 +11,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.syntax.rewriting import children
 from dsmc.frontend.typecheck.resolver import errors
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
@@ -29,7 +30,6 @@ from dsmc.frontend.typecheck.resolver.patterns import PatternResolver
 from dsmc.frontend.typecheck.resolver.resolution import Clash, list_items
 from dsmc.frontend.typecheck.resolver.uses import UseResolver, split_words
 from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
-from dsmc.frontend.typecheck.traffic import children
 from dsmc.histories.declarations import judges_recoveries
 from dsmc.ir.faults import FAULTS, Takes
 from dsmc.ir.names import THREAD_TYPE, written

@@ -8,6 +8,7 @@ from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.syntax.rewriting import children
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
     CALLED,
@@ -19,7 +20,7 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
 )
 from dsmc.frontend.typecheck.resolver.resolution import Occurrence
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN
-from dsmc.frontend.typecheck.traffic import children, is_capitalised
+from dsmc.frontend.typecheck.traffic import is_capitalised
 
 if TYPE_CHECKING:
     from dsmc.frontend.typecheck.resolver.code import CodeResolver

@@ -14,6 +14,7 @@ from dsmc.base.source import Source, Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.resolver.namespaces import (
     CASES,
     DATA,
@@ -23,7 +24,6 @@ from dsmc.frontend.typecheck.resolver.namespaces import (
     Reference,
     clashes,
 )
-from dsmc.frontend.typecheck.traffic import inside
 
 
 class Occurrence(NamedTuple):

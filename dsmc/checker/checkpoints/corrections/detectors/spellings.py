@@ -16,12 +16,12 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
+from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import DATA, Declaration
 from dsmc.frontend.typecheck.scope import BUILT_IN as BUILT_IN_TYPES
 from dsmc.frontend.typecheck.scope import Corrected
-from dsmc.frontend.typecheck.traffic import inside
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
