@@ -28,8 +28,8 @@ from dsmc.frontend.pitfalls import warn_of_guarantees
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.typecheck.objects import kept_keys
-from dsmc.frontend.typecheck.sagas import require_begins
+from dsmc.frontend.typecheck.histories.objects import kept_keys
+from dsmc.frontend.typecheck.histories.sagas import require_begins
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Subject
 from dsmc.ir import types as t

@@ -16,7 +16,7 @@ from dsmc.engine.time_left import TimeShares
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import find_subject, list_properties, state_guarantee
 from dsmc.frontend.project import Job
-from dsmc.frontend.typecheck.objects import list_applicable
+from dsmc.frontend.typecheck.histories.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories import declarations
 from dsmc.histories.declarations.transactions import NO_LOST_EFFECT, SERIALIZABLE_EFFECTS

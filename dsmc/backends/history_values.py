@@ -86,7 +86,7 @@ def _list_rows(history: History, of: Type, recovered: t.Value) -> Rows:
 def build_database_event(
     method: str, types: Sequence[Type], values: Sequence[t.Value]
 ) -> DatabaseEvent:
-    """Return an event of a database from its client and arguments (`typecheck/database_history.py`)."""
+    """Return an event of a database from its client and arguments (`typecheck/histories/database_history.py`)."""
     from dsmc.histories.observing.database.observer import Connection, DatabaseEvent
 
     node, thread, reconnects, *access = values

@@ -21,7 +21,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.models import ExpectCount, ExpectCovered
 from dsmc.ir.expr import TRUE

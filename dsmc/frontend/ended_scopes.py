@@ -10,7 +10,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.rewriting import children, inside
+from dsmc.frontend.syntax.trees import children, inside
 
 _BLOCKS = {
     ast.Atomic: "an `atomic` block",

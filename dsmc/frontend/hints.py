@@ -12,7 +12,7 @@ from dsmc.frontend.prelude.components import find_table
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.inequality import HELP, as_inequality
 from dsmc.frontend.syntax.parser import Parsed, keywords, parse
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.interfaces import describe_operations, is_public
 from dsmc.frontend.typecheck.program import check_spec

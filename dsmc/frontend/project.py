@@ -21,8 +21,8 @@ from dsmc.frontend.prelude.library import is_clock_library, is_prelude, suggest_
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.foreign import report_foreign
 from dsmc.frontend.syntax.parser import Parsed, list_files, parse
-from dsmc.frontend.syntax.rewriting import inside
 from dsmc.frontend.syntax.stored import load_library_file, parse_once
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.models import Acceptance, Expectation, Model, Settings, models_of
 from dsmc.frontend.typecheck.program import check_spec

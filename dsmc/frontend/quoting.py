@@ -11,7 +11,7 @@ from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.layout import Layout
 from dsmc.frontend.syntax.parser import tokenize
-from dsmc.frontend.syntax.rewriting import children
+from dsmc.frontend.syntax.trees import children
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir.names import written
 

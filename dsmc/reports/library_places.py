@@ -9,7 +9,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 
 
 def locate_diagnostic(diagnostic: Diagnostic, files: Sequence[Parsed]) -> Span | None:

@@ -11,7 +11,7 @@ from dsmc.checker.api import compile_job
 from dsmc.engine.judge import expand
 from dsmc.engine.sampling import list_nearest
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import stmt as s
 from tests.support.laws.components import BUDGETS, compare_budgets, list_instances, set_budget
 from tests.support.laws.subject import Spec, open_subject

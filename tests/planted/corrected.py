@@ -146,7 +146,9 @@ CORRECTED = {
     ),
     "0.13.0: the importer's overload replaces that of a clock": Fault(
         f"{_RESOLVER}a_component_does_not_see_the_importers_overload",
-        Edit("frontend.typecheck.functions", " if option.node.span in ident.among]", "]"),
+        Edit(
+            "frontend.typecheck.expressions.functions", " if option.node.span in ident.among]", "]"
+        ),
     ),
     "0.13.0: a role's variable hides the index of a node from a component": Fault(
         f"{_RESOLVER}a_role_does_not_hide_a_built_in_member_from_a_component",
@@ -154,11 +156,11 @@ CORRECTED = {
     ),
     "0.13.0: an abstract call loses its delay bound": Fault(
         "properties/refinement/test_refined_components.py::test_the_abstract_call_gets_the_concrete_delay",
-        Edit("frontend.typecheck.refinement", "0 if is_zero else 1", "0"),
+        Edit("frontend.typecheck.declarations.refinement", "0 if is_zero else 1", "0"),
     ),
     "0.13.0: a node's variable has its type in the first role": Fault(
         "language/names/test_captured_names.py::test_a_variable_of_several_roles_keeps_its_values",
-        Edit("frontend.typecheck.members", "[value.type, result.type]", "[value.type]"),
+        Edit("frontend.typecheck.expressions.members", "[value.type, result.type]", "[value.type]"),
     ),
     "0.13.0: a timer that nothing assigns is a constant": Fault(
         "faults/partitions/test_reachable_servers.py"
@@ -317,7 +319,7 @@ CORRECTED = {
     ),
     "0.14.0: the condition of an outage hides runs": Fault(
         "faults/crashes/test_staggered_outages.py::test_a_condition_needs_a_single_moment",
-        Skip("frontend.typecheck.faults", "_check_conditional_outages"),
+        Skip("frontend.typecheck.declarations.faults", "_check_conditional_outages"),
     ),
     "0.14.0: a disk tears only on request": Fault(
         "faults/crashes/test_torn_writes.py::test_a_disk_tears_unless_the_fault_says_otherwise",
@@ -483,7 +485,11 @@ CORRECTED = {
     ),
     "0.12.0: a quorum from a set of nodes counts every role": Fault(
         "language/messages/test_quorums.py::test_a_quorum_counts_only_the_roles_in_its_set[self.members-2]",
-        Edit("frontend.typecheck.messages", "among == x.whole(of)", "not isinstance(among, x.Lit)"),
+        Edit(
+            "frontend.typecheck.statements.messages",
+            "among == x.whole(of)",
+            "not isinstance(among, x.Lit)",
+        ),
     ),
     "0.12.0: a further partition removes the kept links": Fault(
         "faults/partitions/test_kept_links.py::test_a_further_kind_of_partition_takes_no_run_away",
@@ -633,7 +639,7 @@ CORRECTED = {
     ),
     "0.7.0: a name from alternatives changes its value": Fault(
         "language/syntax/test_equivalent_designs.py::test_a_name_from_alternatives_keeps_its_value",
-        Skip("frontend.typecheck.field_patterns", "FieldChecker._can_change", "False"),
+        Skip("frontend.typecheck.expressions.field_patterns", "FieldChecker._can_change", "False"),
     ),
     "0.6.0: C accepts any integer": Fault(
         "backends/generated_code/test_large_integers.py::test_one_large_number_is_enough",
@@ -716,7 +722,7 @@ CORRECTED = {
     ),
     "0.6.0: `mutate` skips an action that is turned off": Fault(
         "components/test_emitted_faults.py::test_mutate_runs_an_action_that_constants_turn_off",
-        Skip("frontend.typecheck.faults", "list_mutated", "frozenset()"),
+        Skip("frontend.typecheck.declarations.faults", "list_mutated", "frozenset()"),
     ),
     "0.5.0: a read after an own write is never dirty": Fault(
         "guarantees/transactions/test_definitions_of_transactions.py::test_recordings",

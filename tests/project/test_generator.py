@@ -10,7 +10,7 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import program_of
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.faults import FAULTS
 from dsmc.smt.values import Unsupported
 from tests.planted.edits import Edit, StaleFault

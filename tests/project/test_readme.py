@@ -14,7 +14,7 @@ from dsmc.backends.symbolic.tokens import MOST_TOKENS
 from dsmc.checker.strategies.apart import SCENARIO_STATES as MAX_SCENARIO_STATES
 from dsmc.cli import main
 from dsmc.frontend.lower.network.synchronous import MAX_DEPTH
-from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
+from dsmc.frontend.typecheck.expressions.alternatives import MAX_COMBINATIONS
 from dsmc.ir.types import MAX_DENSE, MAX_DOMAIN
 from dsmc.search.python import BATCH
 from dsmc.traces.runs.ticks import MOST_TICKS

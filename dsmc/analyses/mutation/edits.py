@@ -12,7 +12,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import replace_nodes
+from dsmc.frontend.syntax.trees import replace_nodes
 
 _STATEMENTS = (ast.Assign, ast.CallStatement, ast.Send, ast.Broadcast, ast.Reply, ast.Sync)
 _ONE = ast.Number(1)

@@ -13,7 +13,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.protocol import Program

@@ -19,7 +19,7 @@ from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

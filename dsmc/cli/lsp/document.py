@@ -16,7 +16,7 @@ from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import Declaration
 

@@ -16,8 +16,8 @@ from dsmc.frontend.guarantees import find_parts, list_properties, write_guarante
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords
+from dsmc.frontend.typecheck.histories.objects import OBJECTS, guarantees
 from dsmc.frontend.typecheck.models import CAP_CLASSES, COUNTS, OUTCOMES
-from dsmc.frontend.typecheck.objects import OBJECTS, guarantees
 from dsmc.frontend.typecheck.scope import BUILT_IN
 from dsmc.histories.declarations import Declaration
 from dsmc.ir.faults import FAULTS

@@ -13,7 +13,7 @@ from dsmc.base.frozen import Frozen, Node
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import children, inside
+from dsmc.frontend.syntax.trees import children, inside
 from dsmc.frontend.typecheck.resolver.namespaces import Declaration
 
 

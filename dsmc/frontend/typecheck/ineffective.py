@@ -10,12 +10,12 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
+from dsmc.frontend.typecheck.declarations.pinned_network import list_exceptions
 from dsmc.frontend.typecheck.expansion import list_idle_blocks
 from dsmc.frontend.typecheck.expansion.networks import list_networks
 from dsmc.frontend.typecheck.expansion.threads import Task
 from dsmc.frontend.typecheck.instance import Instance
-from dsmc.frontend.typecheck.pinned_network import list_exceptions
 from dsmc.frontend.typecheck.traffic import mentions_suspects
 
 

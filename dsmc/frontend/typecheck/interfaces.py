@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc.frontend.prelude.components import COMPONENTS
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 
 
 def describe_operations(component: ast.Component, instance: str) -> str:

@@ -8,9 +8,10 @@ from dsmc.base.diagnostics import Problems
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
-from dsmc.frontend.typecheck import constants, protocol, types
+from dsmc.frontend.syntax.trees import inside
+from dsmc.frontend.typecheck.declarations import protocol
 from dsmc.frontend.typecheck.expansion import expand
+from dsmc.frontend.typecheck.expressions import constants, types
 from dsmc.frontend.typecheck.instance import Instance
 from dsmc.frontend.typecheck.program import scope_of
 from dsmc.frontend.typecheck.scope import Scope

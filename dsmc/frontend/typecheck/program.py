@@ -8,42 +8,40 @@ from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.sizes import limit_size
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed, list_files
-from dsmc.frontend.syntax.rewriting import inside
-from dsmc.frontend.typecheck import (
-    assumptions,
-    binding,
-    commits,
+from dsmc.frontend.syntax.trees import inside
+from dsmc.frontend.typecheck import expressions, statements
+from dsmc.frontend.typecheck.declarations import (
     components,
-    constants,
-    database_history,
-    defaults,
-    definitions,
-    emits,
-    expressions,
     faults,
-    functions,
     histories,
-    misconfigured,
     properties,
     protocol,
     refinement,
     roles,
-    sagas,
-    statements,
-    types,
-    variables,
 )
-from dsmc.frontend.typecheck.declare import declare
+from dsmc.frontend.typecheck.declarations.declare import declare
+from dsmc.frontend.typecheck.declarations.never_stuck import check_modifiers
+from dsmc.frontend.typecheck.declarations.pinned_network import check_pinned_network
+from dsmc.frontend.typecheck.declarations.protocol import Items, declared_as
 from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances, list_uses
 from dsmc.frontend.typecheck.expansion.argument_errors import AttributedProblems, move_to_uses
 from dsmc.frontend.typecheck.expansion.markers import DatabaseName
+from dsmc.frontend.typecheck.expressions import (
+    assumptions,
+    binding,
+    constants,
+    defaults,
+    functions,
+    misconfigured,
+    types,
+    variables,
+)
+from dsmc.frontend.typecheck.histories import commits, database_history, definitions, sagas
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
-from dsmc.frontend.typecheck.never_stuck import check_modifiers
-from dsmc.frontend.typecheck.pinned_network import check_pinned_network
-from dsmc.frontend.typecheck.protocol import Items, declared_as
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.resolver.errors import drop_errors_of_duplicates
 from dsmc.frontend.typecheck.scope import CONSTANT, Corrected, Env, Mode, Scope, role_env
+from dsmc.frontend.typecheck.statements import emits
 from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir import types as t
@@ -207,7 +205,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         excused=excused, declared=declared, label_tests=frozenset(scope.label_tests),
     )  # fmt: skip
     if lines := [node for node, _ in declared_as(items, ast.Servers)]:
-        from dsmc.frontend.typecheck.servers import check_servers
+        from dsmc.frontend.typecheck.declarations.servers import check_servers
 
         role_nodes = [node for node, _ in declared_as(items, ast.Role)]
         servers = check_servers(scope, lines, role_nodes, main_file=items[-1][1].source)

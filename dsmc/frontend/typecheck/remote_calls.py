@@ -9,7 +9,7 @@ from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import Expanded, list_uses
 from dsmc.ir.expr import TRUE, Lit
 from dsmc.ir.protocol import CallInstance

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
 from dsmc.ir.names import written

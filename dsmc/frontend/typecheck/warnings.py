@@ -9,7 +9,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.threads import add_callers
 from dsmc.frontend.typecheck.ineffective import find_ineffective

@@ -9,7 +9,7 @@ from dsmc.base.frozen import Node, replace
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import children, inside, replace_nodes
+from dsmc.frontend.syntax.trees import children, inside, replace_nodes
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.protocol import Program

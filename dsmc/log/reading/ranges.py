@@ -10,7 +10,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.line_errors import OUT_OF_RANGE, LineError, quote
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir import types as t

@@ -17,7 +17,7 @@ from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote_qualified
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import UNORDERED
 from dsmc.frontend.typecheck.ineffective import depends_on_network

@@ -9,7 +9,7 @@ from dsmc.checker.api import load
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.users import Index
 from dsmc.frontend.syntax.format import format_source
-from dsmc.frontend.typecheck.alternatives import MAX_COMBINATIONS
+from dsmc.frontend.typecheck.expressions.alternatives import MAX_COMBINATIONS
 from tests.support.common import words
 from tests.support.engines import PROVERS, run_engine
 from tests.support.meaning.assertions import assert_agrees

@@ -7,7 +7,7 @@ import pytest
 
 from dsmc.frontend.prelude.components import STANDARD_FILES
 from dsmc.frontend.syntax import stored, tables
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 
 
 @pytest.fixture

@@ -14,7 +14,7 @@ from dsmc.frontend.compile import program_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.traces.render.json import as_data
 from dsmc.traces.render.text import render

@@ -7,7 +7,7 @@ from tests.planted.edits import Edit, Fault, Skip
 _TEST = "components/stores/test_joined_events.py::test_"
 _VERDICTS = f"{_TEST}verdicts"
 _REJECTIONS = f"{_TEST}the_client_cannot_act_in_the_step_of_the_store"
-_CHECKER = "frontend.typecheck.joined_events"
+_CHECKER = "frontend.typecheck.statements.joined_events"
 _LOWERING = "frontend.lower.late_events"
 
 FAULTS = {

@@ -6,7 +6,7 @@ import re
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.faults import FAULTS
 from dsmc.ir.protocol import Detector, MessageDecl, NetworkKind
 from dsmc.reduce.plan import SWITCHES

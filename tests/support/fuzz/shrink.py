@@ -9,7 +9,7 @@ from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.parser import parse
-from dsmc.frontend.syntax.rewriting import children, inside
+from dsmc.frontend.syntax.trees import children, inside
 
 _LISTS = (ast.File, ast.Role, ast.Block, ast.Faults, ast.Receive)
 

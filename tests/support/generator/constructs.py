@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.protocol import Detector, NetworkKind
 from tests.support.generator import forms
 from tests.support.generator.code import Code

@@ -9,7 +9,7 @@ from itertools import count
 from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 
 #: What a variable of a role can be, whatever its type.
 STORAGE_CLASSES = ("var", "volatile", "stable", "buffered")

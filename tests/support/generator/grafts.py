@@ -7,7 +7,7 @@ place. A graft edits a draft, or raises `Unavailable`.
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from tests.support.generator.code import Code
 from tests.support.generator.constructs import add_condition
 from tests.support.generator.draft import list_values

@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import children, inside
+from dsmc.frontend.syntax.trees import children, inside
 from tests.support.generator.draft import Unavailable, list_values
 
 

@@ -13,7 +13,7 @@ from dsmc import Mistakes
 from dsmc.checker.api import program_of
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.system import Invariant, Reachable, Transition
 from tests.support.common import TooLarge
 from tests.support.laws.law import Law, compare_verdicts, skip

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dsmc import Mistakes
 from dsmc.frontend.prelude.components import COMPONENTS
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import stmt as s
 from tests.support.laws.law import Law, confirm, skip
 from tests.support.laws.subject import get_verdict, identify

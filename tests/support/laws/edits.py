@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from tests.support.fuzz.shrink import list_candidates
 from tests.support.laws.faults import list_lines
 

@@ -7,7 +7,7 @@ import re
 from dsmc import Mistakes
 from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from tests.support.laws.law import AGREES, Law, confirm, differ, skip
 from tests.support.laws.subject import get_verdict, identify
 from tests.support.meaning.outcome import describe_rejection

@@ -11,7 +11,7 @@ from dsmc.checker.review.clauses.inference import find_observer
 from dsmc.frontend.clauses import state_clause
 from dsmc.frontend.guarantees import find_subject, write_guarantee
 from dsmc.frontend.readings import find_readings
-from dsmc.frontend.typecheck.objects import list_applicable
+from dsmc.frontend.typecheck.histories.objects import list_applicable
 from dsmc.frontend.variants import derive
 from dsmc.histories.declarations import Family, judges_recoveries, list_implied
 from dsmc.ir.system import is_never_stuck

@@ -12,7 +12,7 @@ from dsmc import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.checker.api import program_of
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from tests.support.declared import check
 from tests.support.laws.law import Law, compare_verdicts, confirm, differ, skip
 from tests.support.laws.rewriting import join_assertions

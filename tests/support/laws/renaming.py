@@ -25,7 +25,7 @@ from dsmc.frontend.compile import compile_job
 from dsmc.frontend.prelude.library import is_clock_library
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import keywords, reserved_words
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.resolver import resolve
 from dsmc.frontend.typecheck.resolver.namespaces import ANY, CALLED, CASES, PROPERTIES, STATE, STEPS
 from dsmc.frontend.typecheck.resolver.uses import BUILT_IN_CALLS

@@ -7,7 +7,7 @@ each arm that takes a message is a handler, and each duration is a `timer`.
 from __future__ import annotations
 
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from tests.support.common import TooLarge
 from tests.support.laws.law import Law, compare_verdicts, skip
 from tests.support.laws.subject import MAX_STATES, list_verdicts

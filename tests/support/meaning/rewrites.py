@@ -10,7 +10,7 @@ from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.rewriting import children, inside
+from dsmc.frontend.syntax.trees import children, inside
 
 #: Every name that a rewrite declares starts with this.
 PREFIX = "law_"

@@ -13,7 +13,7 @@ from dsmc.checker.review.walks import walk_by_action
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir import types as t
 from dsmc.ir.names import NETWORK

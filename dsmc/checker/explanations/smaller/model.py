@@ -30,8 +30,8 @@ from dsmc.frontend.project import Job, load_draft
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses, quote
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import parse
+from dsmc.frontend.typecheck.declarations.pinned_network import list_exceptions
 from dsmc.frontend.typecheck.expansion import list_items
-from dsmc.frontend.typecheck.pinned_network import list_exceptions
 from dsmc.ir import system as y
 
 _SLOW_TIMEOUTS = ".SLOW_TIMEOUTS"

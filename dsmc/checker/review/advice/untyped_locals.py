@@ -8,7 +8,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.checker.review.advice.counters import OUT_OF_RANGE
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.fresh import code_of

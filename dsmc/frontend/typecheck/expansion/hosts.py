@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 
 from dsmc.base.frozen import Node
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.tree import InstanceTree
 

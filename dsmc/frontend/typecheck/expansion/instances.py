@@ -10,7 +10,7 @@ from dsmc.base.diagnostics import Note, did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion.aliases import TypeAliases
 from dsmc.frontend.typecheck.expansion.copying import Copier
 from dsmc.frontend.typecheck.expansion.intrinsics import ComponentCopier

@@ -11,7 +11,7 @@ from dsmc.base.frozen import Node
 from dsmc.base.source import Source
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.frontend.typecheck.expansion.networks import (
     UNORDERED,

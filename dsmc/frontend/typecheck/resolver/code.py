@@ -11,7 +11,7 @@ from dsmc.base.source import Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.rewriting import children
+from dsmc.frontend.syntax.trees import children
 from dsmc.frontend.typecheck.resolver import errors
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,

@@ -8,7 +8,7 @@ from dsmc.base.frozen import Node
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.rewriting import children
+from dsmc.frontend.syntax.trees import children
 from dsmc.frontend.typecheck.resolver.namespaces import (
     ANY,
     CALLED,

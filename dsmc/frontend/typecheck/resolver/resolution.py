@@ -14,7 +14,7 @@ from dsmc.base.source import Source, Span
 from dsmc.frontend.prelude.library import is_clock_library, is_prelude
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.resolver.namespaces import (
     CASES,
     DATA,

@@ -17,7 +17,7 @@ from dsmc.frontend.lower.procs import inline_procs
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.pattern_names import list_pattern_names
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.expr import Lit

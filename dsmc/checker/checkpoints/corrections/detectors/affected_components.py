@@ -19,7 +19,7 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.access import records_faults_of
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
 from dsmc.ir.names import HOST

@@ -20,7 +20,7 @@ from dsmc.frontend.pitfalls.disks import list_overwritten
 from dsmc.frontend.pitfalls.traffic import list_routine_bodies
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
-from dsmc.frontend.syntax.rewriting import children
+from dsmc.frontend.syntax.trees import children
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.faults import LOSE_REPLY, STOPPING, TORN

@@ -6,7 +6,7 @@ from dsmc.base.frozen import Node
 from dsmc.checker.checkpoints.inputs import list_own_files, list_settings, normalise
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses
-from dsmc.frontend.syntax.rewriting import inside
+from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.program import check_spec
 from dsmc.ir.system import System
 

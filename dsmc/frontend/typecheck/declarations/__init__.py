@@ -1,0 +1,1 @@
+"""Checks what a spec declares: roles, messages, faults, histories, properties and refinements."""

@@ -1,0 +1,1 @@
+"""Checks what histories record: their objects and their events."""
