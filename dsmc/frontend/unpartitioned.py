@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from dsmc.frontend.lower.analyses.topology import list_nodes
 from dsmc.frontend.lower.servers import locate_servers
-from dsmc.frontend.lower.topology import list_nodes
 from dsmc.ir.faults import SEPARATING, SERVERS, number_nodes
 from dsmc.ir.protocol import Fault, Program
 from dsmc.ir.system import Storage

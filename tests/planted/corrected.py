@@ -165,7 +165,7 @@ CORRECTED = {
     "0.13.0: a timer that nothing assigns is a constant": Fault(
         "faults/partitions/test_reachable_servers.py"
         "::test_a_client_that_needs_both_replicas_is_unavailable[a timer]",
-        Edit("frontend.lower.writers", "*program.timers, ", ""),
+        Edit("frontend.lower.analyses.writers", "*program.timers, ", ""),
     ),
     "0.13.0: a tick evaluates a deadline of a node that is down": Fault(
         f"{_LATER_PASS}[down clock]",
@@ -221,7 +221,7 @@ CORRECTED = {
     ),
     "0.13.0: `available` ignores a top-level request": Fault(
         f"{_UNSEEN}::test_a_top_level_request_needs_a_response",
-        Skip("frontend.lower.clients", "group_clients", "[Clients(program, history)]"),
+        Skip("frontend.lower.analyses.clients", "group_clients", "[Clients(program, history)]"),
     ),
     "0.13.0: a second request hides the first after a violation": Fault(
         "guarantees/availability/test_availability.py::test_an_overlapped_request_stays_unanswered",
@@ -395,7 +395,7 @@ CORRECTED = {
     ),
     "0.13.0: a statement of a database never blocks `serve`": Fault(
         f"{_CALL_WAITS}a_corrected_verdict[row_mutex]",
-        Skip("frontend.lower.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),
+        Skip("frontend.lower.analyses.thread_waits", "ThreadWaits._compute_precondition", "x.TRUE"),
     ),
     "0.13.0: only a thread that may wait holds a row": Fault(
         f"{_CALL_WAITS}a_declared_fault_hides_no_wait_for_a_row[claimed]",
@@ -507,19 +507,19 @@ CORRECTED = {
     ),
     "0.12.0: an operation waits for the answer that another thread gets": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_shared_answer]",
-        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_within_client", "False"),
+        Skip("frontend.lower.analyses.shared_answers", "SharedAnswers.pass_within_client", "False"),
     ),
     "0.12.0: a handler relays an answer from the link of another operation": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_relay_beside_long_poll]",
-        Skip("frontend.lower.shared_answers", "SharedAnswers.pass_over_links", "False"),
+        Skip("frontend.lower.analyses.shared_answers", "SharedAnswers.pass_over_links", "False"),
     ),
     "0.12.0: an operation waits for the answers that earlier ones have left": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_second_answers]",
-        Edit("frontend.lower.contacts", "self.leaves_answer = True", "pass"),
+        Edit("frontend.lower.analyses.contacts", "self.leaves_answer = True", "pass"),
     ),
     "0.12.0: an operation waits for the answer that another client gets": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_through_other_client]",
-        Skip("frontend.lower.shared_answers", "SharedAnswers.come_from", "False"),
+        Skip("frontend.lower.analyses.shared_answers", "SharedAnswers.come_from", "False"),
     ),
     "0.12.0: the report omits that a client keeps links across a partition": Fault(
         "faults/partitions/test_kept_links.py::test_the_report_names_the_clients_that_keep_links",
@@ -527,11 +527,13 @@ CORRECTED = {
     ),
     "0.12.0: an operation polls a copy of the answer that another thread gets": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_polled_copy]",
-        Edit("frontend.lower.shared_answers", "if changed & deciding:", "if False:"),
+        Edit("frontend.lower.analyses.shared_answers", "if changed & deciding:", "if False:"),
     ),
     "0.12.0: a transaction waits for another session of its thread": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_nested_sessions]",
-        Skip("frontend.lower.shared_answers", "SharedAnswers._interleaves_sessions", "False"),
+        Skip(
+            "frontend.lower.analyses.shared_answers", "SharedAnswers._interleaves_sessions", "False"
+        ),
     ),
     "0.13.0: `time_format` drops the zone": Fault(
         "log/test_time_formats.py::test_a_format_gives_the_same_instant_as_the_shape[UTC]",
@@ -552,7 +554,7 @@ CORRECTED = {
     "0.13.0: the role of a standby is guessed": Fault(
         "faults/partitions/test_declared_servers.py"
         "::test_a_role_without_operations_is_not_taken_for_a_client",
-        Skip("frontend.lower.topology", "_Roles.list_unclear_sends", "[]"),
+        Skip("frontend.lower.analyses.topology", "_Roles.list_unclear_sends", "[]"),
     ),
     "0.13.0: a check with a checkpoint does not start again": Fault(
         "checker/saved_work/test_endless_checkpoints.py::test_a_check_with_a_checkpoint_starts_again",
@@ -603,7 +605,7 @@ CORRECTED = {
     ),
     "0.9.0: every client reaches both sides": Fault(
         "faults/partitions/test_reachable_servers.py::test_a_client_that_needs_both_replicas_is_unavailable",
-        Skip("frontend.lower.contacts", "ContactProof.uses_one_server"),
+        Skip("frontend.lower.analyses.contacts", "ContactProof.uses_one_server"),
     ),
     "0.8.0: deadlines stop time unnoticed": Fault(
         "faults/time/test_deadline_cycles.py::test_a_cycle_is_a_violation",

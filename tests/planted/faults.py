@@ -10,12 +10,12 @@ from tests.planted.edits import Edit, Fault, Skip
 HISTORICAL = {
     "a client that gets unsolicited messages reaches both sides": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_write_all_on_hello]",
-        Edit("frontend.lower.topology", "self._list_unsolicited(client, servers)", "[]"),
+        Edit("frontend.lower.analyses.topology", "self._list_unsolicited(client, servers)", "[]"),
     ),
     "a nested operation may choose another server": Fault(
         "faults/partitions/test_kept_links.py::test_availability[bad_nested_operations]",
         Edit(
-            "frontend.lower.contacts",
+            "frontend.lower.analyses.contacts",
             "self._joins_operations or others:",
             "self._joins_operations:",
         ),

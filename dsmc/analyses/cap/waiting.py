@@ -21,7 +21,7 @@ from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.review.availability import find_failed_request
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED, catch_stop
-from dsmc.frontend.lower.topology import Topology
+from dsmc.frontend.lower.analyses.topology import Topology
 from dsmc.ir.system import Kind
 
 

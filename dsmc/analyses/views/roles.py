@@ -15,8 +15,8 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.source import NOWHERE, Span
 from dsmc.frontend.compile import program_of
+from dsmc.frontend.lower.analyses.routines import Routine, Routines, Sending, list_kinds
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, list_kinds
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.trees import inside

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.checker.coverage.points import Point, Sort
-from dsmc.frontend.lower.routines import list_kinds
+from dsmc.frontend.lower.analyses.routines import list_kinds
 from dsmc.frontend.prelude.library import is_written_by_user
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

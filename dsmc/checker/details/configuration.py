@@ -9,8 +9,8 @@ from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import COMMAND_LINE
 from dsmc.frontend.guarantees import is_majority
+from dsmc.frontend.lower.analyses.topology import NodeNames, find_topology
 from dsmc.frontend.lower.servers import find_cap_topology
-from dsmc.frontend.lower.topology import NodeNames, find_topology
 from dsmc.frontend.pitfalls.disks import describe_disk_assumptions
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job, Overrides

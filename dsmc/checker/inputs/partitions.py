@@ -5,8 +5,8 @@ from __future__ import annotations
 import enum
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.analyses.topology import Topology, list_nodes
 from dsmc.frontend.lower.servers import find_cap_topology
-from dsmc.frontend.lower.topology import Topology, list_nodes
 from dsmc.frontend.project import Job
 from dsmc.frontend.quoting import describe_clause, list_fault_clauses
 from dsmc.frontend.syntax import ast

@@ -24,7 +24,7 @@ from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import INTERRUPTED
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import has_quiescent_part, list_properties, write_guarantee
-from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.lower.analyses.topology import find_topology
 from dsmc.frontend.readings import StatedReading, find_all_readings, is_excused
 from dsmc.frontend.variants import JobVariant, derive
 from dsmc.histories.declarations.model import Premise

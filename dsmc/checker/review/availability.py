@@ -15,7 +15,7 @@ from dsmc.checker.expectations import find_expected_class
 from dsmc.checker.results import Result
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.topology import Topology, find_topology, list_nodes
+from dsmc.frontend.lower.analyses.topology import Topology, find_topology, list_nodes
 from dsmc.frontend.project import Job, jobs_in
 from dsmc.frontend.quoting import list_fault_clauses
 from dsmc.ir.faults import SEPARATING

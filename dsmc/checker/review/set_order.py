@@ -18,8 +18,8 @@ from dsmc.base.frozen import replace
 from dsmc.base.source import Span
 from dsmc.frontend.allowances import apply_allowances
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower.analyses.routines import Routines
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.routines import Routines
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job

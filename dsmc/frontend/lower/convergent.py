@@ -7,7 +7,7 @@ returned, at any client. A run with finitely many reads satisfies that trivially
 from __future__ import annotations
 
 from dsmc.frontend.guarantees import list_reads, list_updates
-from dsmc.frontend.lower.clients import group_clients, said
+from dsmc.frontend.lower.analyses.clients import group_clients, said
 from dsmc.frontend.lower.flips import build_flip
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -20,7 +20,7 @@ from itertools import count, islice
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.lower.clients import said
+from dsmc.frontend.lower.analyses.clients import said
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

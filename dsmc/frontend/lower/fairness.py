@@ -23,10 +23,10 @@ from itertools import count
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.analyses.stuttering import always_changes
 from dsmc.frontend.lower.build import as_node, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition
 from dsmc.frontend.lower.procs import append_to_exits
-from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -21,6 +21,7 @@ from collections.abc import Container, Iterator
 from itertools import count
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.analyses.stuttering import always_writes, consumes
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.fairness import restrict_to_enabled
 from dsmc.frontend.lower.faults.unforced import (
@@ -29,7 +30,6 @@ from dsmc.frontend.lower.faults.unforced import (
     may_strike_forever,
     spends_budget,
 )
-from dsmc.frontend.lower.stuttering import always_writes, consumes
 from dsmc.frontend.lower.trial import declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -10,7 +10,7 @@ spec's code does not read the flags, so the runs stay the same.
 from __future__ import annotations
 
 from dsmc.frontend.guarantees import is_instance
-from dsmc.frontend.lower.clients import Clients, get_node_type
+from dsmc.frontend.lower.analyses.clients import Clients, get_node_type
 from dsmc.histories.declarations import Need
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

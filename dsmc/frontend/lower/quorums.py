@@ -16,8 +16,8 @@ from __future__ import annotations
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.lower.analyses.patterns import accepts, bind_all, rebind, wildcard
 from dsmc.frontend.lower.build import all_nodes, unique
-from dsmc.frontend.lower.patterns import accepts, bind_all, rebind, wildcard
 from dsmc.frontend.prelude.library import is_written_by_user
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

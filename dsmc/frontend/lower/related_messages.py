@@ -7,7 +7,7 @@ those. Some guess succeeds exactly if the run has such a pair.
 
 from __future__ import annotations
 
-from dsmc.frontend.lower.clients import Clients
+from dsmc.frontend.lower.analyses.clients import Clients
 from dsmc.frontend.lower.occurrences import Occurrence
 from dsmc.histories.declarations import Relation
 from dsmc.ir import expr as x

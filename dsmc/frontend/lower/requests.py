@@ -22,7 +22,7 @@ from dsmc.frontend.guarantees import (
     is_update_request,
     list_events,
 )
-from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.lower.analyses.topology import find_topology
 from dsmc.histories.declarations import Subject
 from dsmc.ir.history import History
 from dsmc.ir.protocol import Majority, Program

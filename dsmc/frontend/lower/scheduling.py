@@ -13,8 +13,8 @@ from __future__ import annotations
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import is_temporal
+from dsmc.frontend.lower.analyses.patterns import rebind, wildcard
 from dsmc.frontend.lower.build import names_of, restrict, unique
-from dsmc.frontend.lower.patterns import rebind, wildcard
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

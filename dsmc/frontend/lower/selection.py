@@ -19,7 +19,7 @@ from collections.abc import Callable, Container, Iterable, Sequence
 
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import has_quiescent_part, is_temporal
-from dsmc.frontend.lower.stuttering import Network, describe_network, may_change_only
+from dsmc.frontend.lower.analyses.stuttering import Network, describe_network, may_change_only
 from dsmc.ir import system as y
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program

@@ -21,8 +21,8 @@ from dsmc.frontend.guarantees import (
     has_quiescent_part,
     list_events,
 )
+from dsmc.frontend.lower.analyses.routines import list_kinds
 from dsmc.frontend.lower.recorders import list_recorders, note_recorders
-from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.traffic import find_events, list_receives
 from dsmc.histories.declarations import Subject
 from dsmc.ir import expr as x

@@ -13,8 +13,8 @@ from itertools import takewhile
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.analyses.routines import list_kinds
 from dsmc.frontend.lower.network.wire import can_be
-from dsmc.frontend.lower.routines import list_kinds
 from dsmc.frontend.pitfalls.liveness import checks_progress
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.pitfalls.values import list_values, may_hold

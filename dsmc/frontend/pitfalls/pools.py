@@ -16,7 +16,13 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import find_subject, has_destinations, list_events
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_whole
+from dsmc.frontend.lower.analyses.routines import (
+    Routine,
+    Routines,
+    Sending,
+    find_receiver,
+    is_whole,
+)
 from dsmc.frontend.pitfalls.threads import is_named
 from dsmc.frontend.pitfalls.traffic import find_events
 from dsmc.histories.declarations import Subject

@@ -18,8 +18,8 @@ from typing import TypeAlias
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.lower.patterns import accepts, wildcard
-from dsmc.frontend.lower.routines import list_kinds
+from dsmc.frontend.lower.analyses.patterns import accepts, wildcard
+from dsmc.frontend.lower.analyses.routines import list_kinds
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.liveness import checks_progress, is_about_progress
 from dsmc.frontend.pitfalls.run_counts import RunCounts

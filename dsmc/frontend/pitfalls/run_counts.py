@@ -19,7 +19,7 @@ from collections.abc import Callable
 from itertools import takewhile
 from typing import TypeAlias
 
-from dsmc.frontend.lower.routines import list_kinds
+from dsmc.frontend.lower.analyses.routines import list_kinds
 from dsmc.frontend.pitfalls.faults import list_restarting
 from dsmc.frontend.pitfalls.values import may_hold
 from dsmc.ir import expr as x

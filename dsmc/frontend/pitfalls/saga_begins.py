@@ -13,8 +13,8 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Span
+from dsmc.frontend.lower.analyses.routines import is_wait
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.routines import is_wait
 from dsmc.frontend.pitfalls.database_calls import (
     MAY_WRITE,
     Call,

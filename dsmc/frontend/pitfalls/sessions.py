@@ -18,7 +18,7 @@ from typing import NamedTuple
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.frontend.guarantees import find_parts
-from dsmc.frontend.lower.clients import is_invocation
+from dsmc.frontend.lower.analyses.clients import is_invocation
 from dsmc.frontend.lower.procs import map_all
 from dsmc.frontend.pitfalls.suspect import Suspect
 from dsmc.frontend.pitfalls.threads import is_named

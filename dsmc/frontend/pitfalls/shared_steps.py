@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Note
-from dsmc.frontend.lower.node_use import find_node_use
+from dsmc.frontend.lower.analyses.node_use import find_node_use
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.build import picks

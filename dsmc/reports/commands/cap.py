@@ -15,7 +15,7 @@ from dsmc.checker.inputs.unused import describe_unused, list_unused_settings
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.guarantees import write_guarantee
-from dsmc.frontend.lower.topology import list_nodes
+from dsmc.frontend.lower.analyses.topology import list_nodes
 from dsmc.frontend.syntax.ast import FaultClause
 from dsmc.frontend.unpartitioned import describe_kept_links, list_unpartitioned
 from dsmc.frontend.variants import derive

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import pytest
 
 from dsmc.checker.api import Options, check, load, program_of
-from dsmc.frontend.lower.topology import find_topology
+from dsmc.frontend.lower.analyses.topology import find_topology
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.specs import AVAILABILITY_FORMS

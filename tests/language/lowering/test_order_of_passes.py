@@ -5,7 +5,7 @@ import pytest
 from dsmc import load
 from dsmc.checker.api import compile_job, program_of
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.frontend.lower.writers import find_changing
+from dsmc.frontend.lower.analyses.writers import find_changing
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 

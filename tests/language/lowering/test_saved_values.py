@@ -4,7 +4,7 @@ import pytest
 
 from dsmc.base.diagnostics import Mistakes
 from dsmc.frontend.compile import unchosen
-from dsmc.frontend.lower.routines import Routines
+from dsmc.frontend.lower.analyses.routines import Routines
 from tests.support.common import system_of
 from tests.support.generator import load_text
 

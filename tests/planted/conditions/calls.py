@@ -7,7 +7,7 @@ _OTHERS = f"{_REPLIES}messages_that_others_use_are_neither_discarded_nor_merged"
 _LOOPS = "components/calls/test_endless_calls.py::test_"
 _BUDGET = "components/calls/test_slow_timeouts.py::test_"
 _LATE = "reduce.protocol.late_replies"
-_PRIVATE = "frontend.lower.remote_calls"
+_PRIVATE = "frontend.lower.analyses.remote_calls"
 _SLOW = "frontend.lower.slow_calls"
 
 FAULTS = {

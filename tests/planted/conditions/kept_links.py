@@ -25,7 +25,7 @@ FAULTS = {
     "greetings: only as the first contact": Fault(
         f"{_TESTS}::test_availability[bad_two_greetings]",
         Edit(
-            "frontend.lower.contacts",
+            "frontend.lower.analyses.contacts",
             "if known.server is not None:\n            self._has_failed = True",
             "pass",
         ),

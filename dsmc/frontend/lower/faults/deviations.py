@@ -14,8 +14,8 @@ from typing import TypeVar
 
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.analyses.inspection import find_synchronous_kinds
 from dsmc.frontend.lower.build import Budget, all_nodes, caption, names_of, unique
-from dsmc.frontend.lower.inspection import find_synchronous_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir.build import apply, assign, conj, me, read

@@ -20,11 +20,11 @@ from collections import defaultdict
 from collections.abc import Iterator
 
 from dsmc.base.frozen import replace
+from dsmc.frontend.lower.analyses.clients import is_completion, is_invocation
+from dsmc.frontend.lower.analyses.routines import Sending, list_kinds
 from dsmc.frontend.lower.build import as_node, node_type
-from dsmc.frontend.lower.clients import is_completion, is_invocation
 from dsmc.frontend.lower.faults.byzantine import lies_of
 from dsmc.frontend.lower.network.synchronous import takes_synchronous
-from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

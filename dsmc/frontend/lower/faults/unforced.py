@@ -20,11 +20,11 @@ from itertools import count, takewhile
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE
+from dsmc.frontend.lower.analyses.inspection import find_direction
+from dsmc.frontend.lower.analyses.stuttering import always_changes
 from dsmc.frontend.lower.build import make_unfair, names_of, unique
 from dsmc.frontend.lower.enabled import Precondition, block_faults, is_fault
-from dsmc.frontend.lower.inspection import find_direction
 from dsmc.frontend.lower.procs import append_to_exits
-from dsmc.frontend.lower.stuttering import always_changes
 from dsmc.frontend.lower.trial import PASSED, build_trial, declare_passed
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

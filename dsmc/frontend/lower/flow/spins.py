@@ -14,9 +14,9 @@ from itertools import chain, permutations
 from typing import TypeAlias
 
 from dsmc.base.scc import find_components
+from dsmc.frontend.lower.analyses.inspection import find_synchronous_kinds
+from dsmc.frontend.lower.analyses.routines import Sending, list_kinds
 from dsmc.frontend.lower.flow.graph import Edge, Graph
-from dsmc.frontend.lower.inspection import find_synchronous_kinds
-from dsmc.frontend.lower.routines import Sending, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

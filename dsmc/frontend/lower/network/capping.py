@@ -17,9 +17,9 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from dsmc.base.frozen import Frozen, replace
+from dsmc.frontend.lower.analyses.stuttering import always_writes
 from dsmc.frontend.lower.build import names_of, unique
 from dsmc.frontend.lower.faults.copies import ends_with_copies, has_fewer_copies
-from dsmc.frontend.lower.stuttering import always_writes
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower.analyses.routines import is_message
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.routines import is_message
 from dsmc.frontend.project import Job
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

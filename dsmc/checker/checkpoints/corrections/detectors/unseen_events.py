@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.guarantees import is_recovery, is_temporal, list_events
-from dsmc.frontend.lower.clients import get_node_type
+from dsmc.frontend.lower.analyses.clients import get_node_type
 from dsmc.frontend.lower.transactions.analysis import list_marks
 from dsmc.frontend.project import Job
 from dsmc.histories.observing.attribution import can_check

@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import reduce
 from typing import TypeAlias
 
-from dsmc.frontend.lower.thread_waits import Keys, Process, ThreadWaits
+from dsmc.frontend.lower.analyses.thread_waits import Keys, Process, ThreadWaits
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

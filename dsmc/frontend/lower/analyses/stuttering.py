@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Collection, Container
 from typing import NamedTuple
 
-from dsmc.frontend.lower.inspection import are_monotonic, find_synchronous_kinds
+from dsmc.frontend.lower.analyses.inspection import are_monotonic, find_synchronous_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

@@ -18,8 +18,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from dsmc.frontend.lower.clients import is_completion, is_invocation, is_success
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, is_wait, list_kinds
+from dsmc.frontend.lower.analyses.clients import is_completion, is_invocation, is_success
+from dsmc.frontend.lower.analyses.routines import Routine, Routines, Sending, is_wait, list_kinds
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator
 
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
-from dsmc.frontend.lower.inspection import find_synchronous_kinds
+from dsmc.frontend.lower.analyses.inspection import find_synchronous_kinds
+from dsmc.frontend.lower.analyses.writers import find_changing
 from dsmc.frontend.lower.procs import map_all, procs
-from dsmc.frontend.lower.writers import find_changing
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

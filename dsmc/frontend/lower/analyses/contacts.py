@@ -22,10 +22,10 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
 from dsmc.base.frozen import Frozen, replace
-from dsmc.frontend.lower.clients import is_completion, is_invocation, is_success
+from dsmc.frontend.lower.analyses.clients import is_completion, is_invocation, is_success
+from dsmc.frontend.lower.analyses.routines import Routine, Routines, Sending, find_receiver, is_wait
+from dsmc.frontend.lower.analyses.shared_answers import MANY_ANSWERS
 from dsmc.frontend.lower.flow.merging import continues_step
-from dsmc.frontend.lower.routines import Routine, Routines, Sending, find_receiver, is_wait
-from dsmc.frontend.lower.shared_answers import MANY_ANSWERS
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

@@ -22,8 +22,8 @@ from functools import partial
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.frozen import Frozen
 from dsmc.frontend.guarantees import find_subject, is_recovery, is_update_request
-from dsmc.frontend.lower.clients import is_invocation
-from dsmc.frontend.lower.routines import (
+from dsmc.frontend.lower.analyses.clients import is_invocation
+from dsmc.frontend.lower.analyses.routines import (
     Routine,
     Routines,
     Sending,
@@ -227,8 +227,8 @@ class _Roles:
 
     def list_jointly_needed(self, client: t.Role, servers: Collection[t.Role]) -> list[t.Role]:
         """Return the roles that a client asks, unless it provably needs one node for each operation."""
-        from dsmc.frontend.lower.contacts import ContactProof
-        from dsmc.frontend.lower.shared_answers import AnswerCounter, SharedAnswers
+        from dsmc.frontend.lower.analyses.contacts import ContactProof
+        from dsmc.frontend.lower.analyses.shared_answers import AnswerCounter, SharedAnswers
 
         own = self.list_routines(client)
         requests = self._map_requests(client, servers)
@@ -262,7 +262,7 @@ class _Roles:
 
         Together they may need both sides, although each uses one server.
         """
-        from dsmc.frontend.lower.shared_answers import SharedAnswers
+        from dsmc.frontend.lower.analyses.shared_answers import SharedAnswers
 
         cooperating: set[t.Role] = set()
         asking = [client for client in clients if self._map_requests(client, servers)]
@@ -274,7 +274,7 @@ class _Roles:
 
     def must_share_link(self, client: t.Role) -> bool:
         """Return whether an operation of a client could profit from a link that is kept for another."""
-        from dsmc.frontend.lower.shared_answers import SharedAnswers
+        from dsmc.frontend.lower.analyses.shared_answers import SharedAnswers
 
         sharing = SharedAnswers(self._routines, client, self._observed)
         return sharing.pass_within_client() or sharing.pass_over_links()
