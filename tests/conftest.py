@@ -195,7 +195,7 @@ def lowered(spec: Callable[[str], Path]) -> Callable[..., System]:
 @pytest.fixture
 def early_open_loops(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let the symbolic search give up on a loop that does not close at once, instead of after seconds."""
-    monkeypatch.setattr("dsmc.search.symbolic.loops.MOST_EFFORT", 300)
+    monkeypatch.setattr("dsmc.search.symbolic.widening.MOST_EFFORT", 300)
 
 
 @pytest.fixture

@@ -45,7 +45,7 @@ ROWS = (
         design=_DESIGNS / "upload.dsm",
         constants=("CHUNKS=3", "CLIENTS=4"),
         prop="uploaded",
-        function="dsmc.reduce.subsystems.focus.focus_on_one",
+        function="dsmc.reduce.subsystems.focus_on_one",
         stub=lambda *_: None,
     ),
     Row(
@@ -66,7 +66,7 @@ ROWS = (
         "local steps of threads that restart",
         design=_DESIGNS / "pool.dsm",
         prop="bounded",
-        function="dsmc.reduce.protocol.privacy.Privacy._belongs_to_node",
+        function="dsmc.reduce.protocol.local.Privacy._belongs_to_node",
         stub=lambda *_: False,
     ),
 )

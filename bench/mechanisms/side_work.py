@@ -28,7 +28,7 @@ from bench.page import put, render_section, table
 from bench.processes import prepare
 from dsmc import Limits, Options, Report, Verdict, load
 from dsmc.checker.api import check
-from dsmc.checker.nested.purposes import REVIEWS
+from dsmc.checker.nested import REVIEWS
 from dsmc.checker.plan.schedule import Share, SideWorkKind, list_shares
 from dsmc.engine.stop import Cause
 from dsmc.frontend.lower import PASSES
@@ -153,7 +153,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "few zones",
-        {"dsmc.checker.plan.zones._ZONE_LIMITS": ()},
+        {"dsmc.checker.plan.symbolic._ZONE_LIMITS": ()},
         Case(
             "cluster_lease with a bug",
             _DESIGNS / "field/cluster_lease_bug.dsm",
@@ -183,7 +183,7 @@ MECHANISMS = (
     ),
     Mechanism(
         "a limit on unreduced work",
-        {"dsmc.checker.plan.unreduced._has_work_limit": lambda _: False},
+        {"dsmc.checker.plan.safety._has_work_limit": lambda _: False},
         Case("hold_back", _SPECS / "hold_back.dsm", body="const N = 4; expect all hold"),
         states=1_000_000,
     ),

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
-from dsmc.checker.comparison.strict.suite import find_unexercised
+from dsmc.checker.comparison.strict import find_unexercised
 from dsmc.checker.doubts import describe_doubts, find_withholding
 from dsmc.checker.results import Result
 from dsmc.checker.verdicts import rename_result, withhold_proofs, withhold_vacuous, withhold_verdict

@@ -50,7 +50,7 @@ def choose_observer(observer: Observer, build_machine: MachineBuilder) -> Rememb
 
         return Tracker(observer.refines, build_machine(observer.refines.abstract))
     if observer.history.is_database:
-        from dsmc.histories.observing.database.observer import DatabaseObserver
+        from dsmc.histories.observing.database import DatabaseObserver
 
         return DatabaseObserver(observer.promise.guarantee, has_searches=observer.has_searches)
     match observer.history.object:

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
     from dsmc.analyses.prove import Proof
     from dsmc.base.diagnostics import Diagnostic, Mistakes
     from dsmc.checker.cache.store import Cache
-    from dsmc.checker.comparison.strict.suite import SuiteReview
+    from dsmc.checker.comparison.strict import SuiteReview
     from dsmc.checker.comparison.tolerance.results import Tolerance
     from dsmc.checker.options import Options, Report, SmallerInstance
     from dsmc.checker.results import Result
@@ -337,7 +337,7 @@ def _prepare_review(
     cache: Cache | None,
 ) -> SuiteReview:
     """Load all files at once, since the models of one spec may be in several of them."""
-    from dsmc.checker.comparison.strict.suite import SuiteReview
+    from dsmc.checker.comparison.strict import SuiteReview
 
     jobs: list[Job] = []
     left_out: list[Job] = []

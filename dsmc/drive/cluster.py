@@ -8,10 +8,10 @@ operation in which the spec's routine waits, and is resumed later.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from dsmc.backends.python.events import Emitted, Event, TypedValue
 from dsmc.backends.python.machine import PythonMachine, TracedStep
@@ -30,13 +30,13 @@ from dsmc.drive.adapter import (
     CallKind,
     NodeCall,
     NodeOutput,
+    Reading,
     SpecNode,
     Stage,
 )
-from dsmc.drive.comparison import compare_effects, compare_variable
 from dsmc.drive.division import Division, find_op
 from dsmc.drive.mismatches import Mismatch, OperationMismatch
-from dsmc.drive.operations import OperationScript, Transcript, read_operations
+from dsmc.drive.operations import OperationScript, Transcript, read_operations, render_arguments
 from dsmc.drive.probes import RETURN, THROW, Probe, Routine
 from dsmc.drive.steps import (
     describe_events,
@@ -51,6 +51,7 @@ from dsmc.drive.vocabulary import Vocabulary, find_role, find_type, name_step
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
+from dsmc.ir.protocol import NetworkKind
 from dsmc.ir.stmt import EMIT
 
 _ADVICE = f'let the code ask for `"{OPERATIONS}"` to be compared (`dsmc manual services`)'
@@ -610,3 +611,72 @@ class Cluster:
         if variable.owner:
             value = value[self._names.nodes.index(node) - variable.owner.first]
         return self._adapter.encode(find_type(variable), value)
+
+
+# ---------------------------------------------------------------- comparison
+# Compares the messages, events and variables of the code with those of the spec.
+
+
+class _Channel(NamedTuple):
+    """The way that an effect takes. The events of a node have no receiver and no network."""
+
+    sender: str
+    receiver: str
+    network: NetworkKind | None
+
+
+def compare_effects(
+    actual: Sequence[NodeOutput],
+    expected: Sequence[NodeOutput],
+    networks: Mapping[str, NetworkKind],
+    show: Callable[[Any], str],
+) -> None:
+    """Raise `Mismatch` unless the effects are the same, and in the same order where that matters."""
+
+    def find_channel(effect: NodeOutput) -> _Channel:
+        network = networks.get(effect.name) if effect.to else None
+        return _Channel(effect.node, effect.to, network)
+
+    unmatched = list(actual)
+    for effect in expected:
+        channel = find_channel(effect)
+        candidates = [other for other in unmatched if find_channel(other) == channel]
+        if channel.network is not NetworkKind.UNORDERED:
+            candidates = candidates[:1]
+        if effect in candidates:
+            unmatched.remove(effect)
+
+    if unmatched or len(actual) != len(expected):
+        spec = _render_effects(expected, show)
+        code = _render_effects(actual, show)
+        raise Mismatch(f"spec: {spec}\ncode: {code}")
+
+
+def compare_variable(
+    reading: Reading, wanted: Any, initial: Callable[[], Any], show: Callable[[Any], str]
+) -> None:
+    """Raise `Mismatch` unless a variable has the wanted value. A key that a map lacks has its initial one."""
+    actual = reading.value
+    of = find_type(reading.variable)
+    if isinstance(of, t.Map) and not t.is_partial(of) and isinstance(actual, dict):
+        actual = initial() | actual
+    if isinstance(of, t.Bag) and isinstance(actual, tuple):
+        wanted = sorted(wanted, key=repr)
+        actual = sorted(actual, key=repr)
+    if actual != wanted:
+        name = f"{reading.node.name}.{reading.variable.short_name}"
+        raise Mismatch(f"spec: {name} is {show(wanted)}\ncode: {name} is {show(actual)}")
+
+
+def _render_effects(effects: Sequence[NodeOutput], show: Callable[[Any], str]) -> str:
+    """List the messages before the events, since their order among each other is not compared."""
+    messages = [effect for effect in effects if effect.to]
+    events = [effect for effect in effects if not effect.to]
+    return "; ".join(_render_effect(effect, show) for effect in messages + events) or "nothing"
+
+
+def _render_effect(effect: NodeOutput, show: Callable[[Any], str]) -> str:
+    content = f"{effect.name}({render_arguments(effect.fields, show)})"
+    if effect.to:
+        return f"{effect.node} sends {content} to {effect.to}"
+    return f"{effect.node} emits {content}"

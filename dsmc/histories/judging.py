@@ -36,7 +36,6 @@ from dsmc.histories.formats.reading import (
 from dsmc.histories.formats.registers import apply_initial, has_lists
 from dsmc.histories.formats.skipped import Skipped
 from dsmc.histories.guarantees import ALL, KNOWN, Kind, Known, named
-from dsmc.histories.initial_hint import suggest_for_operations, suggest_for_transactions
 from dsmc.histories.isolation import anomalies, levels
 from dsmc.histories.isolation.deciders import LARGE
 from dsmc.histories.isolation.facts import Facts
@@ -44,7 +43,12 @@ from dsmc.histories.isolation.reading import read_history
 from dsmc.histories.model import Operations, Status, Transactions
 from dsmc.histories.naming.recorded import explain_operations, explain_transactions
 from dsmc.histories.objects import Specification
-from dsmc.histories.recording_hints import advise_on_operations, advise_on_transactions
+from dsmc.histories.recording_hints import (
+    advise_on_operations,
+    advise_on_transactions,
+    suggest_for_operations,
+    suggest_for_transactions,
+)
 from dsmc.histories.vacuity import explain_vacuity, observe_operations, observe_transactions
 from dsmc.histories.verdict import Holds, Undecided, Verdict, Violated
 

@@ -4,34 +4,40 @@ from __future__ import annotations
 
 import time
 from collections import Counter
-from collections.abc import Iterable, Iterator, Sequence
-from itertools import chain, islice, product
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import chain, combinations, islice, permutations, product
 from pathlib import Path
 
-from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.diagnostics import Diagnostic, Mistakes, refuse_errors
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.line_errors import OUT_OF_RANGE
 from dsmc.base.source import NOWHERE
-from dsmc.checker.details.configuration import Configuration, evaluate_configuration
+from dsmc.checker.details import Configuration, evaluate_configuration
 from dsmc.checker.inputs.endless_calls import lift_call_limits
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import Cause, Stop, catch_stop, cause_of, stop_of
 from dsmc.frontend.compile import load
 from dsmc.frontend.project import Job
-from dsmc.frontend.static_warnings import refuse_static_doubts
+from dsmc.frontend.static_warnings import list_unconfirmed_suspects, refuse_static_doubts
+from dsmc.ir import stmt as s
+from dsmc.ir import types as t
+from dsmc.ir.build import assign, internal, read
+from dsmc.ir.names import own
+from dsmc.ir.system import System
 from dsmc.ir.types import Role
-from dsmc.log.doubts import settle_doubts
+from dsmc.log.caveats import list_open_fields
 from dsmc.log.gaps import find_lost_batches, insert_lines
 from dsmc.log.ids.checking import IdChecker
 from dsmc.log.ids.finding import choose_checker
-from dsmc.log.numbering import MOST_MAPPINGS, list_mappings, renumber
-from dsmc.log.open_fields import list_open_fields
-from dsmc.log.reading import Logs, load_rules, read_logs
+from dsmc.log.reading import Entry, Guess, Logs, load_rules, read_logs
 from dsmc.log.reading.joining import list_orders
 from dsmc.log.report import NO_EVENTS, LogReport, LogVerdict
 from dsmc.log.skew import parse_skew
+from dsmc.log.timeline import collect_field_types
+from dsmc.reduce.symmetry.detect import restore_symmetry, symmetry
+from dsmc.reduce.symmetry.permute import Named, Permutation, count_pinned, permuted
 
 #: How many orders of the lines that nodes have in several files are checked.
 _MOST_ORDERS = 32
@@ -332,3 +338,132 @@ def _rate_fit(logs: Logs, report: LogReport) -> tuple[bool, int, int]:
                 lines_left += len(lines) - position
     first_failure = report.unexplained[0].line if report.unexplained else 0
     return report.verdict is LogVerdict.DIVERGES, lines_left, -first_failure
+
+
+# ---------------------------------------------------------------- doubts
+# Settles the doubts about a spec that need a search, and that can make logs pass wrongly.
+#
+# Most such doubts say that the spec lacks runs of the design, as when a fault can never occur. Logs that need
+# such a run diverge, so they do not pass anyway. But some say that a guarantee is blind to what happens in
+# a run, as when it ignores a vote. It is then just as blind on the run that matches the logs.
+
+_OF_GUARANTEES = ("D853", "D865", "D884", "D885", "D886", "D887")
+_UNDECIDED = "D849"
+
+
+def settle_doubts(job: Job) -> str:
+    """Raise `Mistakes` for a doubt that a search confirms. Return why one stays open, if one does."""
+    suspected = (suspect.warning for suspect in list_unconfirmed_suspects(job))
+    places = {warning.span for warning in suspected if warning.code in _OF_GUARANTEES}
+    if not places:
+        return ""
+    from dsmc.checker.readings.decide import add_readings
+    from dsmc.checker.review.warnings import find_warnings
+
+    found = find_warnings(job, add_readings=add_readings)
+    refuse_errors(warning for warning in found if warning.code in _OF_GUARANTEES)
+    for warning in found:
+        if warning.code == _UNDECIDED and warning.span in places:
+            return f"{warning.message} ({warning.span}: {warning.label})"
+    return ""
+
+
+# ---------------------------------------------------------------- numbering
+# The other ways to map the ids in logs to nodes and symbols, where reading had to guess.
+#
+# A guess does not matter among values that the spec treats alike. Otherwise a divergence may only mean that
+# the wrong id became `Replica.1`.
+
+#: The most mappings that are tried.
+MOST_MAPPINGS = 24
+
+
+def list_mappings(system: System, guesses: Mapping[Named, Guess]) -> list[Permutation]:
+    """Return the permutations of the guesses that the spec can tell apart, starting with the identity.
+
+    The list stops once it is longer than `MOST_MAPPINGS`.
+    """
+    guessed_types = [id_type for id_type, guess in guesses.items() if len(guess.free) > 1]
+    distinct_counts = _count_distinct(system, guessed_types) if guessed_types else {}
+    choices = {}
+    for id_type in guessed_types:
+        distinct = distinct_counts.get(id_type, id_type.size)
+        orders = list(islice(_permute(id_type, guesses[id_type], distinct), MOST_MAPPINGS + 1))
+        if len(orders) > 1:
+            choices[id_type] = orders
+    combined = islice(product(*choices.values()), MOST_MAPPINGS + 1)
+    return [dict(zip(choices, orders, strict=True)) for orders in combined]
+
+
+def _count_distinct(system: System, types: list[Named]) -> dict[Named, int]:
+    """Return how many first values of a type are not interchangeable. If all are distinct, it is left out."""
+    # Each type gets a variable, so that symmetry detection considers it.
+    placeholders = [internal(own(id_type.name), t.Set(id_type)) for id_type in types]
+    system = replace(
+        system,
+        variables=(*system.variables, *placeholders),
+        init=s.map_emits(system.init, _replace_emit),
+        actions=tuple(replace(a, body=s.map_emits(a.body, _replace_emit)) for a in system.actions),
+        properties=(),
+    )
+    return count_pinned(symmetry(restore_symmetry(system)).group)
+
+
+def _replace_emit(emit: s.Mark) -> s.Block:
+    """Replace an `emit` by code that reads and writes a log of its node. Symmetry ignores marks."""
+    node = emit.args[0]
+    code = []
+    for arg in emit.args:
+        log = internal(own("log"), t.Map(node.type, arg.type))
+        code.append(assign(log, read(log, node), node))
+        code.append(assign(log, arg, node))
+    return tuple(code)
+
+
+def _permute(id_type: Named, guess: Guess, distinct: int) -> Iterator[tuple[int, ...]]:
+    """Yield a permutation for each way to give the special ordinals to guessed ids, the identity first.
+
+    The ordinals below `distinct` are special. The spec treats the others alike, so one order will do.
+    """
+    yield tuple(range(id_type.size))
+
+    special = [ordinal for ordinal in guess.free if ordinal < distinct]
+    alike = [ordinal for ordinal in guess.free if ordinal >= distinct]
+    identity = {ordinal: ordinal for ordinal in guess.used if ordinal < distinct}
+    fewest = max(0, len(guess.used) - len(alike))
+    most = min(len(guess.used), len(special))
+    for count in range(fewest, most + 1):
+        for sources in combinations(guess.used, count):
+            # The other ids of the logs come first, so that they get ordinals that are alike.
+            other_sources = sorted(
+                set(guess.free) - set(sources), key=lambda n: n not in guess.used
+            )
+            for targets in permutations(special, count):
+                mapping = dict(zip(sources, targets, strict=True))
+                if mapping != identity:
+                    other_targets = [n for n in (*alike, *special) if n not in targets]
+                    mapping.update(zip(other_sources, other_targets, strict=True))
+                    yield tuple(mapping.get(n, n) for n in range(id_type.size))
+
+
+def renumber(system: System, logs: Logs, mapping: Permutation) -> Logs:
+    """Return the logs with their nodes and symbols permuted."""
+    field_types = collect_field_types(system)
+
+    def renumber_node(node: int) -> int:
+        return int(permuted(t.NodeId(system.roles), node, mapping))
+
+    def renumber_line(line: Entry) -> Entry:
+        values = tuple(
+            None if value is None else permuted(field, value, mapping)
+            for field, value in zip(field_types[line.event], line.values, strict=True)
+        )
+        return replace(line, node=renumber_node(line.node), values=values)
+
+    entries = {
+        renumber_node(node): tuple(map(renumber_line, lines))
+        for node, lines in logs.entries.items()
+    }
+    files = tuple(replace(file, nodes=tuple(map(renumber_node, file.nodes))) for file in logs.files)
+    ids = {renumber_node(node): id for node, id in logs.ids.items()}
+    return replace(logs, entries=entries, ids=ids, files=files)

@@ -25,11 +25,13 @@ from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.access import looked_at
-from dsmc.ir.build import any_of, assign, conj, implies, internal, read
+from dsmc.ir.build import any_of, apply, assign, conj, implies, internal, read
 from dsmc.ir.names import own
+from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
+from dsmc.ir.signatures import UNBOUNDED
 from dsmc.ir.temporal import conditions, has_next
-from dsmc.log.definedness import build_definedness
+from dsmc.ir.total import Functions, total
 
 #: A log shows one run, whether or not it is fair. This pass would only add copies of steps.
 _PASSES = tuple(one for one in PASSES if one.__name__ != "share_fairness")
@@ -166,3 +168,48 @@ class _Monitor:
         if bits & ltl.ALWAYS_SET:
             return x.TRUE
         return any_of(fact for bit, fact in self._facts.items() if bit & bits)
+
+
+# ---------------------------------------------------------------- definedness
+# Builds the condition under which an expression has a value.
+#
+# The goal of `asked leads to leader? == self` has none until there is a leader. A formula may wait for such a
+# condition, but code that evaluates it has a range error. So a monitor tests `leader != none` first.
+
+
+def build_definedness(e: x.Expr, functions: Functions) -> x.Expr:
+    """Return a condition that is false if an expression opens a wrong case or reads a missing element.
+
+    It does not foresee other range errors. Those end a matching run, and leave the verdict unknown.
+    """
+
+    def is_defined(part: x.Expr) -> x.Expr:
+        return build_definedness(part, functions)
+
+    if total(e, functions):
+        return x.TRUE
+    match e:
+        case x.Field(whole, case) if not isinstance(whole.type, t.Tuple | t.Record):
+            return conj(is_defined(whole), x.IsCase(whole, case))
+        case x.Apply(Op.FIRST | Op.LAST, (sequence,)):
+            return conj(is_defined(sequence), _has_index(sequence, x.number(0)))
+        case x.Apply(Op.AT, (sequence, index)):
+            return conj(is_defined(sequence), is_defined(index), _has_index(sequence, index))
+        case x.Apply(Op.AND | Op.IMPLIES, (left, right)):
+            return conj(is_defined(left), implies(left, is_defined(right)))
+        case x.Apply(Op.OR, (left, right)):
+            return conj(is_defined(left), apply(Op.OR, left, is_defined(right)))
+        case x.Cond(test, yes, no):
+            return conj(is_defined(test), x.Cond(test, is_defined(yes), is_defined(no), t.BOOL))
+        case x.Let(name, value, body):
+            return conj(is_defined(value), x.Let(name, value, is_defined(body), t.BOOL))
+        case x.Fold():
+            # Whether its body is evaluated for an element depends on the elements before it.
+            return is_defined(e.binders[0].domain)
+        case _:
+            return conj(*map(is_defined, x.children(e)))
+
+
+def _has_index(sequence: x.Expr, index: x.Expr) -> x.Expr:
+    length = x.Apply(Op.LEN, (sequence,), t.Int(0, UNBOUNDED))
+    return conj(apply(Op.LE, x.number(0), index), apply(Op.LT, index, length))

@@ -26,8 +26,8 @@ from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.ir.history import UNDECIDED, Promise
 from dsmc.ir.protocol import Program
-from dsmc.log.assumptions import list_assumptions, remove_unlogged_crashes
 from dsmc.log.avoiding import Avoidance, avoid_violations
+from dsmc.log.caveats import list_assumptions, list_untested, list_vacuous, remove_unlogged_crashes
 from dsmc.log.choices import Choices
 from dsmc.log.decide import Decider, Finding, Outcome
 from dsmc.log.end_rules import UNTRIED_VALUES, EndRules
@@ -57,7 +57,6 @@ from dsmc.log.report import (
 from dsmc.log.search import SEARCH_SECONDS, limit_states
 from dsmc.log.slicing import lower_relaxed, slice_system
 from dsmc.log.timeline import Positions, Timeline
-from dsmc.log.vacuity import list_untested, list_vacuous
 from dsmc.traces.model import Trace
 from dsmc.traces.record.data import CULPRIT, Tag
 from dsmc.traces.replay import lanes

@@ -13,11 +13,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import Frozen, replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime
-from dsmc.checker.details.configuration import (
-    Configuration,
-    evaluate_configuration,
-    read_configuration,
-)
+from dsmc.checker.details import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.doubts import find_withholding
 from dsmc.checker.options import Report
 from dsmc.checker.readings.decide import add_readings

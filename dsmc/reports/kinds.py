@@ -13,7 +13,7 @@ from dsmc.ir.system import NoDeadlock
 from dsmc.reports.document import Cell, build_cell
 
 if TYPE_CHECKING:
-    from dsmc.checker.details.kinds import Code, Kind
+    from dsmc.checker.details import Code, Kind
 
 
 def list_further_runs(result: Result) -> Iterator[tuple[str, Result]]:

@@ -7,7 +7,7 @@ from pathlib import PurePath
 from typing import Any
 
 from dsmc.base.plurals import many
-from dsmc.checker.details.pruning import PrunedSide, Pruning
+from dsmc.checker.details import PrunedSide, Pruning
 from dsmc.frontend.syntax.spans import join_lines
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from dsmc.base.frozen import replace
-from dsmc.checker.details.configuration import Configuration
+from dsmc.checker.details import Configuration
 from dsmc.reports.cases import Case
 
 

@@ -88,7 +88,7 @@ CASES = {
 @pytest.mark.not_in_ci(but=["a taken name", "one site in use, and the fault of cap"])
 @pytest.mark.parametrize("case", CASES)
 def test_the_class_and_the_cut_and_that_check_agrees(spec, monkeypatch, case):
-    monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
+    monkeypatch.setattr("dsmc.analyses.cap._check_family", lambda *_: ())  # for speed
     text, faults, known, cut = CASES[case]
     data = classify(spec(text), faults)
     assert (data["class"], cut in data["cut"]) == (known, True)
@@ -147,7 +147,7 @@ def test_a_limit_gives_no_class(spec):
 
 
 def test_endless_reads_leave_only_the_remaining_guarantees_unknown(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.analyses.cap.remainder._REMAINDER_SECONDS", 0.5)
+    monkeypatch.setattr("dsmc.analyses.cap._REMAINDER_SECONDS", 0.5)
     text = """history h: register<0..1> = 0
     role Site[2] {
       var n: 0..1 = 0
@@ -185,7 +185,7 @@ CLASSES = {
 @pytest.mark.not_in_ci(but=["op_log_shipping"])
 @pytest.mark.parametrize("name", CLASSES)
 def test_requests_and_refusals_give_the_textbook_class(monkeypatch, name):
-    monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
+    monkeypatch.setattr("dsmc.analyses.cap._check_family", lambda *_: ())  # for speed
     data = classify(ROOT / f"tests/data/laws/availability/{name}.dsm")
     assert data["class"] == CLASSES[name]
     for finding in (row["without"] for row in data["rows"]):

@@ -6,7 +6,7 @@ import pytest
 
 from dsmc import Mistakes, Options, Overrides, load
 from dsmc.analyses.cap import cap
-from dsmc.analyses.mutation.run import Fate, mutate
+from dsmc.analyses.mutation import Fate, mutate
 from dsmc.checker.api import check
 from tests.support.common import ROOT
 

@@ -65,7 +65,7 @@ CASES = {
 
 @pytest.fixture
 def classify(spec, monkeypatch):
-    monkeypatch.setattr("dsmc.analyses.cap.remainder._check_family", lambda *_: ())  # for speed
+    monkeypatch.setattr("dsmc.analyses.cap._check_family", lambda *_: ())  # for speed
     return lambda text, faults: as_data(cap(*load(spec(text), Overrides(faults=faults)), Options()))
 
 

@@ -10,11 +10,15 @@ import pytest
 from click.testing import CliRunner
 
 import dsmc.checker.api
-from dsmc.analyses.mutation.edits import apply_mutation
-from dsmc.analyses.mutation.report import summary
-from dsmc.analyses.mutation.rules import NOTHING
-from dsmc.analyses.mutation.run import Fate, Mutated, mutate
-from dsmc.analyses.mutation.sites import list_mutations
+from dsmc.analyses.mutation import (
+    NOTHING,
+    Fate,
+    Mutated,
+    apply_mutation,
+    list_mutations,
+    mutate,
+    summary,
+)
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Options, Report, check, compile_job, load, program_of
 from dsmc.cli import main
@@ -263,7 +267,7 @@ def test_what_was_found_before_an_interrupt_is_told(
             raise KeyboardInterrupt
         return real(*args)  # type: ignore[arg-type]
 
-    monkeypatch.setattr("dsmc.analyses.mutation.run.check_variant", once)
+    monkeypatch.setattr("dsmc.analyses.mutation.check_variant", once)
     result = CliRunner().invoke(main, ["mutate", str(spec(COUNTER))])
     assert "2 mutants: 2 killed, 0 survived; interrupted: 7 were not tried" in result.output
     assert result.exit_code == 3

@@ -50,7 +50,7 @@ def assert_true(system: System, decided: dict[str, int], guess: bool = True) -> 
     guesses, _ = guess_candidates(machine, sample_states(machine)[:20]) if guess else ([], 0)
     with (
         patch("dsmc.smt.proving.Solver", limit_solver),
-        patch("dsmc.smt.induction.Solver", limit_solver),
+        patch("dsmc.smt.proving.Solver", limit_solver),
     ):
         prover = Prover(system, asked(system), guesses, CountedClock())
         prover.prove(2)

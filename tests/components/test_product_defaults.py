@@ -5,7 +5,7 @@ import re
 import pytest
 
 from dsmc import load
-from dsmc.checker.details.configuration import evaluate_configuration
+from dsmc.checker.details import evaluate_configuration
 from tests.support.common import ROOT, words
 from tests.support.name_errors import is_corrected
 

@@ -10,11 +10,10 @@ from hypothesis import strategies as st
 
 from dsmc.base.scc import find_components
 from dsmc.engine.liveness.buchi import build_automaton
-from dsmc.engine.liveness.check import find_violation
+from dsmc.engine.liveness.check import Product, find_violation
 from dsmc.engine.liveness.lasso import Lasso
 from dsmc.engine.liveness.ltl import ALWAYS_SET, holds_on_lasso, may_be, negate
 from dsmc.engine.liveness.patterns import match_pattern
-from dsmc.engine.liveness.product import Product
 from dsmc.engine.liveness.state_graph import UNFAIR, Graph
 from dsmc.ir import temporal as f
 from dsmc.ir import types as t

@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
-import dsmc.analyses.mutation.run
+import dsmc.analyses.mutation
 import dsmc.analyses.selfcheck
 import dsmc.analyses.solve.run
 import dsmc.checker.api
 from dsmc.checker.api import Options, load
-from dsmc.checker.nested.parallel import run_checks
+from dsmc.checker.nested import run_checks
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Job
@@ -42,7 +42,7 @@ def _compared(job: Job, limits: Limits) -> None:
 
 
 def _mutated(job: Job, limits: Limits) -> None:
-    dsmc.analyses.mutation.run.mutate([job], Options(limits=limits))
+    dsmc.analyses.mutation.mutate([job], Options(limits=limits))
 
 
 @pytest.mark.parametrize(
@@ -50,7 +50,7 @@ def _mutated(job: Job, limits: Limits) -> None:
     [
         (dsmc.analyses.solve.run, "check", _solved),
         (dsmc.analyses.selfcheck, "check_program", _compared),
-        (dsmc.analyses.mutation.run, "check_variant", _mutated),
+        (dsmc.analyses.mutation, "check_variant", _mutated),
     ],
 )
 def test_the_time_is_for_all_searches(

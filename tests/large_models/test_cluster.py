@@ -170,7 +170,7 @@ def before_observer_query(monkeypatch, number, action):
             return self._original(query)
 
     queries = []
-    monkeypatch.setattr("dsmc.search.cluster.coordinator.ObserverServer", Server)
+    monkeypatch.setattr("dsmc.search.cluster.space.ObserverServer", Server)
     return queries
 
 
@@ -456,7 +456,7 @@ class TestOnRay:
         assert node.Node.start_api_server.__module__ == node.__name__
 
     def test_notices_of_ray_stay_out_of_json(self, invoke, address, monkeypatch):
-        from dsmc.search.cluster.coordinator import Coordinator
+        from dsmc.search.cluster.space import Coordinator
 
         real_advance = Coordinator.advance
 
@@ -658,7 +658,7 @@ class TestOnRay:
         assert (found.statistics.cause, found.statistics.complete) == (Cause.MEMORY_LIMIT, False)
 
     def test_giving_up_on_a_worker_is_unknown(self, address, monkeypatch):
-        monkeypatch.setattr("dsmc.search.cluster.coordinator._ATTEMPTS", 1)
+        monkeypatch.setattr("dsmc.search.cluster.space._ATTEMPTS", 1)
         report = check(
             load_twophase(4), replace(UNREDUCED, cluster=address), at_depth(5, kill_first_worker)
         )

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Limits, Options, Reductions
 from dsmc.checker.api import program_of
-from dsmc.checker.explanations.smaller.trial import Precedent, Trial
+from dsmc.checker.explanations.smaller.trials import Precedent, Trial
 from dsmc.checker.options import Shortcut
 from dsmc.checker.plan import variants
 from dsmc.checker.run.context import RunState

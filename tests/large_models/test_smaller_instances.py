@@ -12,10 +12,8 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.checker.explanations import explosion
 from dsmc.checker.explanations.explosion import explain_explosion
-from dsmc.checker.explanations.smaller import schedule, trial
-from dsmc.checker.explanations.smaller.dimensions import list_dimensions
-from dsmc.checker.explanations.smaller.order import FIRST_WORK, plan_trials
-from dsmc.checker.explanations.smaller.sizes import Size
+from dsmc.checker.explanations.smaller import schedule, trials
+from dsmc.checker.explanations.smaller.order import FIRST_WORK, Size, list_dimensions, plan_trials
 from dsmc.checker.options import Growth, SmallerInstance
 from dsmc.checker.plan.schedule import SearchKind, SideWorkKind
 from dsmc.checker.results import LogEntry
@@ -291,7 +289,7 @@ def test_constants_are_named_even_if_no_instance_finishes_in_time(spec, monkeypa
     def run_out_of_time(*_):
         raise limits.LimitReached("time", 1)
 
-    monkeypatch.setattr(trial.Trial, "run", run_out_of_time)
+    monkeypatch.setattr(trials.Trial, "run", run_out_of_time)
     monkeypatch.setattr("dsmc.checker.explanations.explosion.LEAST_STATES", 0)
     report = check(*load(spec(QUEUES)), LIMITED)
     assert not report.smaller
@@ -352,7 +350,7 @@ def test_ctrl_c_in_a_smaller_instance_ends_the_check(spec, eager):
 
 
 def test_the_time_for_instances_is_not_called_the_limit(spec, monkeypatch):
-    run = trial.Trial.run
+    run = trials.Trial.run
 
     def run_out_of_time(one, *arguments):
         (found, size), stop = run(one, *arguments), time_limit(0.48)
@@ -360,20 +358,20 @@ def test_the_time_for_instances_is_not_called_the_limit(spec, monkeypatch):
         statistics = replace(found.statistics, stopped=stop)
         return SmallerInstance(found.flags, found.job, results, statistics), size
 
-    monkeypatch.setattr(trial.Trial, "run", run_out_of_time)
+    monkeypatch.setattr(trials.Trial, "run", run_out_of_time)
     report = check(*load(spec(DIGITS + DEEP)), LIMITED)
     stops = [entry.statistics.stopped for entry in report.attempts if entry.reason == "smaller"]
     assert stops == ["the plan moved on"]
 
 
 def test_no_instance_follows_one_that_runs_out_of_memory(spec, monkeypatch):
-    run = trial.Trial.run
+    run = trials.Trial.run
 
     def run_without_memory(*arguments):
         monkeypatch.setattr("dsmc.search.loop.is_full", lambda _: True)
         return run(*arguments)
 
-    monkeypatch.setattr(trial.Trial, "run", run_without_memory)
+    monkeypatch.setattr(trials.Trial, "run", run_without_memory)
     report = check(*load(spec(DIGITS + DEEP)), LIMITED)
     (stop,) = (entry.statistics.stopped for entry in report.attempts if entry.reason == "smaller")
     assert "memory" in stop
@@ -381,7 +379,7 @@ def test_no_instance_follows_one_that_runs_out_of_memory(spec, monkeypatch):
 
 def test_an_instance_stops_when_its_work_runs_out(spec):
     (job,) = load(spec(DIGITS + DEEP))
-    one = trial.Trial(job, Overrides(("DIGITS=8",)), Options(engine="python"), RunState(Limits()))
+    one = trials.Trial(job, Overrides(("DIGITS=8",)), Options(engine="python"), RunState(Limits()))
     found, size = one.run(0.0)
     assert (found.is_decided, size.needs_work) == (False, True)
     assert found.statistics.states < 5_000

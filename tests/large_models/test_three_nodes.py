@@ -8,7 +8,7 @@ import pytest
 from dsmc import Limits, Options, Overrides, Reductions, SpecError, load
 from dsmc.checker.api import check
 from dsmc.checker.explanations.smaller.confirming import ConfirmedRuns
-from dsmc.checker.explanations.smaller.dimensions import list_dimensions, lower_values
+from dsmc.checker.explanations.smaller.order import list_dimensions, lower_values
 from dsmc.checker.explanations.smaller.trials import Trials
 from dsmc.checker.known import KnownResults
 from dsmc.checker.plan.schedule import SideWorkKind

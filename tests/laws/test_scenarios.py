@@ -50,7 +50,7 @@ def test_the_guide_agrees_with_the_player(name):
 @pytest.mark.parametrize(
     ("name", "edit"),
     [
-        ("copies", Edit("traces.scenarios.conditions", "ordinal - node.type.first", "ordinal")),
+        ("copies", Edit("traces.scenarios.guide", "ordinal - node.type.first", "ordinal")),
         ("callbacks", Edit("traces.scenarios.guide", "parts[:most]", "[]")),
     ],
     ids=["wrong node", "no later parts"],

@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check
-from dsmc.traces.explanation import moves
+from dsmc.traces.explanation import races
 from dsmc.traces.wording import evaluations
 from tests.support.common import is_many_profile
 from tests.support.explanations import edit, list_kinds
@@ -289,7 +289,7 @@ def test_a_false_survivor_of_torn_writes_is_rejected(explain):
 def test_a_race_on_a_variable_that_the_moved_step_would_not_write_is_rejected(
     monkeypatch, tmp_path
 ):
-    monkeypatch.setattr(moves.MovedStep, "has_conflict", lambda *_: True)
+    monkeypatch.setattr(races.MovedStep, "has_conflict", lambda *_: True)
     text = UNDO % (RETRY % ("first", "and open") + RETRY % ("again", ""))
     outcomes = confirm_report(*check_spec(text, tmp_path))
     assert list_kinds(outcomes) == {"Race: the race is about another place"}

@@ -86,7 +86,7 @@ CORRECTED = {
     ),
     "0.13.0: quorum handlers stop time unnoticed": Fault(
         "faults/time/test_deadline_cycles.py::test_a_cycle_is_a_violation",
-        Edit("frontend.lower.deadline_cycles", "if not (quorums and has_time):", "if True:"),
+        Edit("frontend.lower.standstill", "if not (quorums and has_time):", "if True:"),
     ),
     "0.13.0: clocks that start apart stop each other": Fault(
         "faults/time/test_clocks.py::test_clocks_that_start_apart_go_on",
@@ -181,7 +181,7 @@ CORRECTED = {
     ),
     "0.13.0: an answer overtakes its deferred cause": Fault(
         f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[outbox-python]",
-        Skip("frontend.lower.transactions.analysis", "Transactions._is_answer", "False"),
+        Skip("frontend.lower.transactions", "Transactions._is_answer", "False"),
     ),
     "0.13.0: an answer that cannot wait has no cause": Fault(
         f"{_UNSEEN}::test_a_waiting_delivery_causes_the_answer[atomic-python]",
@@ -193,7 +193,7 @@ CORRECTED = {
     ),
     "0.13.0: a direct write shows a waiting delivery": Fault(
         f"{_UNSEEN}::test_a_direct_write_of_the_rows_shows_a_waiting_delivery",
-        Skip("frontend.lower.transactions.analysis", "Transactions.is_direct_write", "False"),
+        Skip("frontend.lower.transactions", "Transactions.is_direct_write", "False"),
     ),
     "0.13.0: a row lock shows a waiting delivery": Fault(
         f"{_UNSEEN}::test_a_dependency_through_a_lock_is_an_excuse[skipped row]",
@@ -205,19 +205,19 @@ CORRECTED = {
     ),
     "0.13.0: a component of the user shows a waiting delivery": Fault(
         f"{_UNSEEN}::test_a_component_of_the_user_may_show_a_waiting_delivery",
-        Skip("frontend.lower.transactions.analysis", "_hides_writes", "True"),
+        Skip("frontend.lower.transactions", "_hides_writes", "True"),
     ),
     "0.13.0: another database carries an answer that waits": Fault(
         f"{_UNSEEN}::test_an_answer_does_not_wait_if_another_database_can_carry_it",
-        Skip("frontend.lower.transactions.analysis", "_works_alone", "True"),
+        Skip("frontend.lower.transactions", "_works_alone", "True"),
     ),
     "0.13.0: a rollback erases an answer whose message still leaves": Fault(
         f"{_UNSEEN}::test_an_answer_does_not_wait_if_it_can_be_delivered_without_the_commit",
-        Skip("frontend.lower.transactions.analysis", "Transactions._abandon", "_close(facts)"),
+        Skip("frontend.lower.transactions", "Transactions._abandon", "_close(facts)"),
     ),
     "0.13.0: a later write carries an answer that is rolled back": Fault(
         f"{_UNSEEN}::test_an_answer_does_not_wait_if_a_write_after_its_rollback_can_carry_it",
-        Skip("frontend.lower.transactions.analysis", "Transactions._saves_without_answer", "False"),
+        Skip("frontend.lower.transactions", "Transactions._saves_without_answer", "False"),
     ),
     "0.13.0: `available` ignores a top-level request": Fault(
         f"{_UNSEEN}::test_a_top_level_request_needs_a_response",
@@ -371,7 +371,7 @@ CORRECTED = {
     ),
     "0.14.0: a bound without states passes": Fault(
         "properties/test_empty_exploration_bounds.py::test_nothing_holds_without_a_state[sample-0..2]",
-        Skip("checker.review.hazards.bounds", "find_empty_bound", "iter(())"),
+        Skip("checker.review.hazards.examination", "find_empty_bound", "iter(())"),
     ),
     "0.13.0: fresh messages ignore copies that are merged in a queue": Fault(
         "properties/stuck/test_fresh_messages.py::test_a_stuck_design_is_not_proved[copies merge in a queue]",
@@ -571,12 +571,12 @@ CORRECTED = {
     ),
     "0.11.0: only fair steps contest the last copy": Fault(
         "properties/liveness/test_fairness_under_duplicates.py::test_a_duplicate_keeps_a_violation[restart]",
-        Edit("frontend.lower.contested", "len(fair) < len(takers) or ", ""),
+        Edit("frontend.lower.backlogs", "len(fair) < len(takers) or ", ""),
     ),
     "0.11.0: two processes do not contest the last copy": Fault(
         "properties/liveness/test_fairness_under_duplicates.py"
         "::test_a_duplicate_keeps_a_violation[two processes]",
-        Edit("frontend.lower.contested", "len(alternatives) > 1", "False"),
+        Edit("frontend.lower.backlogs", "len(alternatives) > 1", "False"),
     ),
     "0.11.0: every wait of `serve` is only slow": Fault(
         "components/calls/test_slow_timeouts.py::test_a_fault_may_hold_up_any_wait[receive]",
@@ -601,7 +601,7 @@ CORRECTED = {
     ),
     "0.9.0: a scan does not read an absent row": Fault(
         "guarantees/transactions/test_database_scans.py::test_a_lost_insert_is_explained",
-        Edit("histories.observing.database.observer", "RULES | SEARCH_RULES if", "RULES if"),
+        Edit("histories.observing.database", "RULES | SEARCH_RULES if", "RULES if"),
     ),
     "0.9.0: every client reaches both sides": Fault(
         "faults/partitions/test_reachable_servers.py::test_a_client_that_needs_both_replicas_is_unavailable",
@@ -654,7 +654,7 @@ CORRECTED = {
     ),
     "0.6.0: a sum wraps": Fault(
         "backends/generated_code/test_large_integers.py::test_a_sum_beyond_the_limit_is_a_range_error",
-        Edit("backends.c.codegen.folds", "return _saturating_sum(emit, e)", "pass"),
+        Edit("backends.c.codegen.emitter", "return _saturating_sum(emit, e)", "pass"),
     ),
     "0.6.0: literals are computed in 32 bits": Fault(
         "backends/generated_code/test_large_integers.py::test_arithmetic_reaches_each_power",

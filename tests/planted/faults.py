@@ -210,7 +210,7 @@ CHOSEN_BLIND = {
     ),
     "local steps: no other step writes what is read": Fault(
         "reduce/steps/test_movers.py::test_an_action_of_the_node_can_write_just_before_its_process_reads",
-        Edit("reduce.protocol.privacy", " | changed_from_outside", ""),
+        Edit("reduce.protocol.local", " | changed_from_outside", ""),
     ),
     "quorums: no surplus vote is collected": Fault(
         "reduce/steps/test_protocol_reductions.py::test_quorum_transitions_are_replayed",
@@ -234,7 +234,7 @@ CHOSEN_BLIND = {
     ),
     "dead values: a test precedes the change of control": Fault(
         "reduce/state/test_dead_values.py::test_a_test_of_the_control_sees_its_new_value",
-        Edit("reduce.paths", "if path.end in allowed", "if path.start in allowed"),
+        Edit("reduce.dead", "if path.end in allowed", "if path.start in allowed"),
     ),
     "slices: a removed action cannot fail": Fault(
         "reduce/state/test_slices.py::test_left_out",
@@ -242,7 +242,7 @@ CHOSEN_BLIND = {
     ),
     "subsystems: a property concerns one at a time": Fault(
         "reduce/state/test_subsystems.py::test_side_conditions",
-        Skip("reduce.subsystems.focus", "_Focus._is_separable"),
+        Skip("reduce.subsystems", "_Focus._is_separable"),
     ),
     "loss as delay: nothing inspects the channel": Fault(
         "reduce/messages/test_loss_as_delay.py::test_a_loss_stays_if_a_property_counts_the_messages",
@@ -453,10 +453,10 @@ MERGING = {
     ),
     "merged steps: joined branches are swapped": Fault(
         f"{_INSTANTS}[branches]",
-        Edit("reduce.protocol.branches", "then, orelse)", "orelse, then)"),
+        Edit("reduce.protocol.punctual", "then, orelse)", "orelse, then)"),
     ),
 }
-_LEARNT, _CONFIRMATION = "search/test_invariants.py::", "search.invariants.confirmation"
+_LEARNT, _CONFIRMATION = "search/test_invariants.py::", "search.invariants.rounds"
 #: Faults in the parts that a proof by a learnt invariant relies on.
 INVARIANTS = {
     "invariants: no sequence exceeds its bound": Fault(

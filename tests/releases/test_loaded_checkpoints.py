@@ -7,7 +7,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints import checkpointing
-from dsmc.checker.checkpoints.format3 import states
+from dsmc.checker.checkpoints.format3 import work
 from tests.support.checkpoints import read_files, restore_monotonic_reads, summarise
 from tests.support.common import words
 
@@ -109,5 +109,5 @@ def test_other_states_are_left_intact(folder, spec, edit, changes, reason):
 
 
 def test_only_the_word_of_ones_keeps_that_checkpoint_from_loading(monkeypatch):
-    monkeypatch.setattr(states, "_has_word_of_ones", lambda *_: False)
+    monkeypatch.setattr(work, "_has_word_of_ones", lambda *_: False)
     assert run("ones", "ones").statistics.earlier

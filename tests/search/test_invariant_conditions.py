@@ -14,9 +14,9 @@ from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import enter_workspace, learn_invariant
 from dsmc.search.invariants.atoms import Vocabulary
 from dsmc.search.invariants.budget import DeclinedError
-from dsmc.search.invariants.confirmation import RejectedError, confirm
 from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.preparation import prepare
+from dsmc.search.invariants.rounds import RejectedError, confirm
 from dsmc.search.invariants.stated import StatedInvariants
 from dsmc.search.invariants.task import Attempt, Task
 from tests.support import oracle

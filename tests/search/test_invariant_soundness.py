@@ -8,9 +8,9 @@ from dsmc.checker.run.invariants import find_invariant
 from dsmc.engine.doubts import ReductionError
 from dsmc.search.invariants.api import enter_workspace
 from dsmc.search.invariants.atoms import Vocabulary
-from dsmc.search.invariants.confirmation import RejectedError, confirm
 from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.judging import weigh_property
+from dsmc.search.invariants.rounds import RejectedError, confirm
 from dsmc.search.invariants.stated import StatedInvariants
 from tests.support.common import system_of
 from tests.support.invariants import (

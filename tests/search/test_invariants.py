@@ -9,7 +9,7 @@ from dsmc.checker.run.invariants import find_invariant
 from dsmc.reduce.plan import Reductions
 from dsmc.search.invariants.api import learn_invariant
 from dsmc.search.invariants.atoms import Test as AtomTest
-from dsmc.search.invariants.confirmation import RejectedError
+from dsmc.search.invariants.rounds import RejectedError
 from tests.support.common import compile_once, small_jobs, system_of
 from tests.support.invariants import (
     confirm_again,

@@ -8,8 +8,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
-from dsmc.smt.abstraction import Prover
-from dsmc.smt.cone import restrict_step
+from dsmc.smt.abstraction import Prover, restrict_step
 from tests.support.common import system_of
 from tests.support.generator import generate
 

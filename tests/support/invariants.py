@@ -15,9 +15,9 @@ from dsmc.checker.run.invariants import find_invariant
 from dsmc.ir import system as y
 from dsmc.search.invariants.api import Task, enter_workspace
 from dsmc.search.invariants.atoms import BoundError
-from dsmc.search.invariants.confirmation import confirm
 from dsmc.search.invariants.encoding import Encoding
 from dsmc.search.invariants.learner import Learner
+from dsmc.search.invariants.rounds import confirm
 from dsmc.search.invariants.stated import StatedInvariants
 from dsmc.search.invariants.walks import Sampler
 from tests.support import oracle

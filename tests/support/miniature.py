@@ -58,11 +58,11 @@ THRESHOLDS = {
 #: The same for the Python code that drives the runtime.
 _DRIVER_THRESHOLDS = {
     "dsmc.engine.progress._LEAST": 16,
-    "dsmc.checker.run.pauses.MOST_ON_ONE_THREAD": 10,
+    "dsmc.checker.run.searching.MOST_ON_ONE_THREAD": 10,
     "dsmc.search.native.space._MANY_STATES": 8,
     "dsmc.search.native.space._YOUNG": -1,
     "dsmc.search.native.lookahead._DELAY": 0,
-    "dsmc.search.native.spill.LEAST_WORDS": 1,
+    "dsmc.search.native.space.LEAST_WORDS": 1,
     "dsmc.search.temporal.native_builder.SLICE": 0,
     "dsmc.search.handles.space._SMALL_LEVEL": 2,
 }

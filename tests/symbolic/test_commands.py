@@ -5,9 +5,9 @@ import json
 import pytest
 
 import dsmc
+from dsmc.analyses import mutation
 from dsmc.analyses.explorer.paths import encode_path
 from dsmc.analyses.explorer.session import Session
-from dsmc.analyses.mutation import run as mutation
 from dsmc.analyses.selfcheck import SYMBOLIC_WAYS, WAYS, list_ways, selfcheck
 from dsmc.analyses.simulation import simulate
 from dsmc.backends.python.enumeration import is_too_wide

@@ -11,8 +11,7 @@ from dsmc.search.goal import Goal
 from dsmc.search.loop import explore
 from dsmc.search.symbolic.escapes.audit import audit_solution
 from dsmc.search.symbolic.escapes.forward import ForwardSpace
-from dsmc.search.symbolic.escapes.ranks import Rank
-from dsmc.search.symbolic.escapes.solving import Attempt, Question, solve
+from dsmc.search.symbolic.escapes.solving import Attempt, Question, Rank, solve
 from tests.support.specs.debts import DEBTS, REMEMBER, write_debt
 
 DUE = "Shop.due"

@@ -83,7 +83,7 @@ def test_python_still_widens_a_loop(run, states):
 
 
 def test_c_closes_a_loop_that_python_gives_up_on(run, monkeypatch):
-    monkeypatch.setattr("dsmc.search.symbolic.loops.MOST_EFFORT", 30)
+    monkeypatch.setattr("dsmc.search.symbolic.widening.MOST_EFFORT", 30)
     text = """action put(v in 0..100) when y == 0 { y := 1; x := v }
     action stride when y == 1 and x < 300000 { x += 1000 }
     invariant skipped { x != 250500 }"""

@@ -19,10 +19,9 @@ from dsmc.engine.stop import Cause
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
 from dsmc.search.goal import Goal
 from dsmc.search.handles import turns
-from dsmc.search.handles.oracle import Oracle
-from dsmc.search.handles.zones import read_zone, write_zone
+from dsmc.search.handles.oracle import Oracle, read_zone, write_zone
 from dsmc.search.loop import explore
-from dsmc.search.symbolic import loops
+from dsmc.search.symbolic import widening
 from dsmc.search.symbolic.audit import LookupBudget
 from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.regions import Regions
@@ -106,8 +105,8 @@ def unaudited(monkeypatch):
 
 @pytest.fixture
 def widens_at_once(monkeypatch, unaudited):
-    monkeypatch.setattr(loops, "WIDENING_EFFORT", -1)
-    monkeypatch.setattr(loops, "WIDENING_ROUNDS", 2)
+    monkeypatch.setattr(widening, "WIDENING_EFFORT", -1)
+    monkeypatch.setattr(widening, "WIDENING_ROUNDS", 2)
 
 
 @pytest.mark.usefixtures("unaudited")
@@ -165,7 +164,7 @@ def test_the_oracle_has_no_answer_for_an_unsupported_operation():
 def test_nothing_is_proved_if_both_engines_give_up(monkeypatch):
     monkeypatch.setattr(turns, "HEAD_START", 0.0)
     monkeypatch.setattr(turns, "_LAST_WORK", 0.0)
-    monkeypatch.setattr(loops, "MOST_EFFORT", -1)
+    monkeypatch.setattr(widening, "MOST_EFFORT", -1)
     system = compile_text("""var now: 0..1000000000 = 0
         action pass(ms in 1..100000) when now + ms <= 1000000000 { now += ms }
         invariant early { now < 900000000 }""")
@@ -192,8 +191,8 @@ def test_unfinished_widening_proves_nothing():
 
 @pytest.mark.usefixtures("widens_at_once")
 def test_a_hit_of_widening_stays_unknown_if_the_exact_search_gives_up(monkeypatch):
-    monkeypatch.setattr(loops, "MOST_EFFORT", -1)
-    monkeypatch.setattr(loops, "MOST_ROUNDS", 4)
+    monkeypatch.setattr(widening, "MOST_EFFORT", -1)
+    monkeypatch.setattr(widening, "MOST_ROUNDS", 4)
     machine = PythonMachine(compile_text(RISE + "invariant low { x < 4 }\ninvariant up { x >= 0 }"))
     goal = Goal(frozenset({0, 1}))
     space = SymbolicSpace(machine, goal, (), time.perf_counter(), narrow=1)
@@ -215,8 +214,8 @@ invariant positive {{ R.x >= 0 }}
 @pytest.fixture
 def check_far(monkeypatch, widens_at_once):
     """Check a spec whose history begins too late for the exact search, which soon gives up."""
-    monkeypatch.setattr(loops, "MOST_EFFORT", -1)
-    monkeypatch.setattr(loops, "MOST_ROUNDS", 4)
+    monkeypatch.setattr(widening, "MOST_EFFORT", -1)
+    monkeypatch.setattr(widening, "MOST_ROUNDS", 4)
 
     def list_words(text):
         options = Options(engine="symbolic", reductions=Reductions(after=0), hunt=False)

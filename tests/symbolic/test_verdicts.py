@@ -12,7 +12,7 @@ from dsmc.engine.outcome import Limits, Verdict
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reports.commands.check import report_text
 from dsmc.reports.json import as_data
-from dsmc.search.symbolic import loops
+from dsmc.search.symbolic import widening
 
 HEAD = "const TOP = 1000000000\ntype Money = 0..TOP\n"
 
@@ -110,7 +110,7 @@ def test_other_liveness_is_unknown(run):
 
 
 def test_a_loop_that_collects_wide_values_is_unknown(run, monkeypatch):
-    monkeypatch.setattr(loops, "MOST_WORK", 0.0)
+    monkeypatch.setattr(widening, "MOST_WORK", 0.0)
     report = run("""var seen: set<Money> = {}
         action add(v in Money) { seen += v }
         invariant fits { forall v in seen: v + v <= 2 * TOP }""")

@@ -204,7 +204,7 @@ def check_with(reason, text, monkeypatch):
     """Check a spec whose search pauses at once for the coarse search, and perhaps for the hunt."""
     run_at_once(monkeypatch, SideWorkKind.ZONES)
     if reason == "coarse":
-        monkeypatch.setattr("dsmc.checker.plan.zones._ZONE_LIMITS", ())
+        monkeypatch.setattr("dsmc.checker.plan.symbolic._ZONE_LIMITS", ())
     report = check(load_text(text), Options(engine="symbolic", threads=1))
     assert any(entry.reason == reason for entry in report.attempts)
     return report, {result.name: result for result in report.results}
@@ -288,7 +288,9 @@ def test_an_alarm_that_a_hunt_has_found_still_voids_coarse_proofs(monkeypatch):
     monkeypatch.setattr("dsmc.checker.plan.schedule.SHORTEN_WORK", 0)
     run_at_once(monkeypatch, SideWorkKind.WIDE_HUNTS)
     run_at_once(monkeypatch, SideWorkKind.ZONES)
-    monkeypatch.setattr("dsmc.checker.plan.zones._ZONE_LIMITS", ())
-    monkeypatch.setattr("dsmc.checker.plan.zones._is_fragmented", lambda p: p.progress.states >= 20)
+    monkeypatch.setattr("dsmc.checker.plan.symbolic._ZONE_LIMITS", ())
+    monkeypatch.setattr(
+        "dsmc.checker.plan.symbolic._is_fragmented", lambda p: p.progress.states >= 20
+    )
     report = check(load_text(ALARM), Options(engine="symbolic", reductions=Reductions(after=0)))
     assert {result.verdict for result in report.results} == {Verdict.VIOLATED}

@@ -44,7 +44,7 @@ READERS = {
         "wrapping.py:wrap_lines",
     },
     "They escape finished text or a name for the place where it is printed": {
-        "page/names.py:name_variable",
+        "page/trace_view.py:name_variable",
         "render/itf.py:_rename_for_python",
         "wording/witness.py:_quote_if_long",
     },

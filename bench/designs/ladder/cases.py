@@ -11,7 +11,7 @@ from tempfile import TemporaryDirectory
 from bench import ROOT
 from bench.peers.spin import Promela
 from dsmc import load
-from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.details import read_configuration
 
 #: The protocols that are shipped as examples: the spec, and the constants of the instance to measure.
 _SHIPPED = {

@@ -7,15 +7,16 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from typing import Any
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.ir import types as t
 from dsmc.ir.expr import Expr
 from dsmc.ir.ops import RangeError
+from dsmc.ir.system import System
 from dsmc.ir.types import Value
-from dsmc.reduce.delays.leaping import remove_obstacles
+from dsmc.reduce.delays.leaping import add_leaps, remove_obstacles
 from dsmc.reduce.delays.step import add_delays, add_long_delays, find_delay
 
 
@@ -87,3 +88,17 @@ class LeapingMachine(PythonMachine):
         if delayed and watched:
             delayed = add_delays(system, watched)
         return Leaps(delayed) if delayed else None
+
+
+# ---------------------------------------------------------------- random leaps
+# Leaps for random runs that must keep the real tick for their other work, such as an audit.
+
+
+def compile_leaps(system: System) -> dict[int, ByAction]:
+    """Return the code to run in place of the tick, by the tick's number. It is empty without long waits."""
+    leaping = add_leaps(system)
+    return {
+        number: PythonMachine(replace(leaping, actions=(action,))).apart()[0]
+        for number, action in enumerate(leaping.actions)
+        if action is not system.actions[number]
+    }

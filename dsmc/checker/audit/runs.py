@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from operator import itemgetter
 
-from dsmc.backends.accelerated.random_leaps import compile_leaps
+from dsmc.backends.accelerated.leaps import compile_leaps
 from dsmc.backends.python.machine import PythonMachine, RawStep
 from dsmc.base.frozen import Frozen
 from dsmc.checker.audit.effort import Effort

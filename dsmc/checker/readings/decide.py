@@ -11,8 +11,7 @@ from dsmc.base.limits import no_overtime, overtime
 from dsmc.base.phases import phase
 from dsmc.checker.expectations import is_accepted
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import CheckContext, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
 from dsmc.checker.options import Report
 from dsmc.checker.readings.rows import add_excuses
 from dsmc.checker.results import Result

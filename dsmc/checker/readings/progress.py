@@ -6,8 +6,8 @@ which it is enabled may be at rest. An added observer that remembers the event w
 a `quiescent` property.
 
 That cannot happen to a step that always changes a variable which the spec has in any case: it is progress
-with and without the observer. The code shows this for most steps (`frontend.lower.analyses.stuttering`). This module
-asks the solver about the others, such as `inbox -= item` for an `item in inbox`.
+with and without the observer. The code shows this for most steps (`lower.analyses.stuttering`).
+This module asks the solver about the others, such as `inbox -= item` for an `item in inbox`.
 """
 
 from __future__ import annotations

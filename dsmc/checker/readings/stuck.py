@@ -15,8 +15,7 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.antecedents import has_premise
 from dsmc.checker.expectations import is_accepted
-from dsmc.checker.nested import CheckContext, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
 from dsmc.checker.options import Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Result

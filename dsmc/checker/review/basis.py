@@ -6,11 +6,7 @@ from dsmc.base.budget import hurry
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, use_allowance
 from dsmc.base.phases import phase
-from dsmc.checker.details.configuration import (
-    Configuration,
-    evaluate_configuration,
-    read_configuration,
-)
+from dsmc.checker.details import Configuration, evaluate_configuration, read_configuration
 from dsmc.checker.limited import enforce_limits
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Report

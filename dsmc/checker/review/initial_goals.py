@@ -13,8 +13,7 @@ from typing import assert_never
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.vacuity import Vacuity
-from dsmc.checker.nested import CheckContext, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Vacuous
 from dsmc.checker.strategies.instrumented import Instrumentation

@@ -14,7 +14,7 @@ from dsmc.base.defects import contain_defect
 from dsmc.base.frozen import replace
 from dsmc.base.limits import SHORT_OVERTIME, LimitReached, overtime, require_time
 from dsmc.base.source import COMMAND_LINE
-from dsmc.checker.details.configuration import evaluate_constants, read_configuration
+from dsmc.checker.details import evaluate_constants, read_configuration
 from dsmc.checker.tracing.recording import LONG_RUN, limit_recording
 from dsmc.checker.tracing.shown_values import add_shown_values
 from dsmc.engine.outcome import Run

@@ -27,7 +27,7 @@ from dsmc.cli.running import choose_code_of_doubts
 from dsmc.cli.workers import parallel_options
 
 if TYPE_CHECKING:
-    from dsmc.analyses.mutation.run import Mutant, Mutated
+    from dsmc.analyses.mutation import Mutant, Mutated
     from dsmc.checker.options import Options
     from dsmc.engine.progress import Watcher
     from dsmc.frontend.project import Job
@@ -67,7 +67,7 @@ def mutate(jobs: Sequence[Job], options: Options, as_json: bool) -> None:
 
 
 def _mutated(jobs: Sequence[Job], options: Options) -> Mutated:
-    from dsmc.analyses.mutation.run import Fate, mutate
+    from dsmc.analyses.mutation import Fate, mutate
     from dsmc.base.frozen import replace
     from dsmc.cli.process.progress import progress
 
@@ -94,7 +94,7 @@ def _find_bases(jobs: Sequence[Job], found: Mutated) -> dict[str, Basis]:
 
 
 def _code(found: Mutated) -> int:
-    from dsmc.analyses.mutation.run import Fate
+    from dsmc.analyses.mutation import Fate
 
     if found.mistakes:
         return MISTAKE

@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
@@ -18,12 +19,6 @@ from dsmc.base.diagnostics.render import render_message
 from dsmc.base.escaping import escape_markdown, fence_markdown
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
-from dsmc.cli.lsp.capabilities import (
-    choose_completion_kind,
-    choose_hover_format,
-    choose_symbol_kind,
-    get_declared,
-)
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.positions import normalise, to_location, to_offset, to_path, to_range
 from dsmc.cli.lsp.problems import diagnose_in, list_fixes, list_jobs, localise
@@ -39,6 +34,51 @@ from dsmc.cli.lsp.symbols import Symbol, list_declarations
 from dsmc.cli.lsp.users import Index, find_project
 from dsmc.engine.stop import stop_of
 from dsmc.frontend.syntax.format import format_source
+
+# ---------------------------------------------------------------- capabilities
+# What the client has declared that it understands. Without a declaration, the protocol's defaults.
+
+#: Every client knows the kinds of symbols and completions up to this number.
+_LAST_BASIC_KIND = 18
+_BASIC_KINDS = {
+    "Constant": "Variable",
+    "EnumMember": "Variable",
+    "Struct": "Class",
+    "Event": "Class",
+}
+
+
+def get_declared(client: lsp.ClientCapabilities, path: str) -> Any:
+    """Return the capability at a dotted path below `textDocument`, or None."""
+    capability: Any = client.text_document
+    for name in path.split("."):
+        capability = None if capability is None else getattr(capability, name)
+    return capability
+
+
+def choose_hover_format(client: lsp.ClientCapabilities) -> lsp.MarkupKind:
+    """Return the format that the client prefers."""
+    formats = get_declared(client, "hover.content_format") or [lsp.MarkupKind.PlainText]
+    return lsp.MarkupKind(formats[0])
+
+
+def choose_symbol_kind(client: lsp.ClientCapabilities, name: str) -> lsp.SymbolKind:
+    """Return the kind of this name, or the closest one that the client knows."""
+    kind = lsp.SymbolKind[name]
+    known = get_declared(client, "document_symbol.symbol_kind.value_set") or ()
+    return kind if kind <= _LAST_BASIC_KIND or kind in known else lsp.SymbolKind[_BASIC_KINDS[name]]
+
+
+def choose_completion_kind(client: lsp.ClientCapabilities, name: str) -> lsp.CompletionItemKind:
+    """Return the kind of this name, or the closest one that the client knows."""
+    kind = lsp.CompletionItemKind[name]
+    known = get_declared(client, "completion.completion_item_kind.value_set") or ()
+    if kind <= _LAST_BASIC_KIND or kind in known:
+        return kind
+    return lsp.CompletionItemKind[_BASIC_KINDS.get(name, "Text")]
+
+
+# ---------------------------------------------------------------- server
 
 #: Seconds without a keystroke before diagnostics are computed.
 _DEBOUNCE = 0.05

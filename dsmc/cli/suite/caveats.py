@@ -10,7 +10,7 @@ import click
 from dsmc.base.caveats import Caveat, CaveatKind
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
-from dsmc.checker.comparison.strict.suite import SuiteFindings
+from dsmc.checker.comparison.strict import SuiteFindings
 from dsmc.checker.doubts import list_vacuous_names
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise

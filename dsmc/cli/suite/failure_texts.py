@@ -6,6 +6,7 @@ get a heading, the source line, the run and its causes instead.
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 
 import click
@@ -13,12 +14,13 @@ import click
 from dsmc.base.defects import contain_defect
 from dsmc.base.diagnostics.render import render_excerpt
 from dsmc.base.frozen import replace
+from dsmc.base.source import Span
 from dsmc.checker.options import Report
 from dsmc.checker.results import Result, Surprise
-from dsmc.cli.suite.runs import summarise_run
 from dsmc.cli.suite.update import find_updates
 from dsmc.frontend.prelude.assertions import limits_calls
-from dsmc.reports.cases import Finding
+from dsmc.ir.system import Kind
+from dsmc.reports.cases import Finding, Run, Symptom
 from dsmc.reports.consequences import list_consequences
 from dsmc.reports.document import brief
 from dsmc.reports.expectations import find_evidence, is_told_by_run, may_be_misrecorded
@@ -142,3 +144,33 @@ def _list_helps(result: Result) -> list[str]:
 def _state_verdict(violation: Violation) -> str:
     """Return the property's name and verdict as `dsmc check` lists them."""
     return f"{violation.name} {click.unstyle(brief(violation.result))}"
+
+
+# ---------------------------------------------------------------- runs
+# Summarises a counterexample, so that it can be compared with those of other models.
+
+
+def summarise_run(report: Report, finding: Finding, trace: Trace, text: str) -> Run:
+    """Return the run behind a finding, which is printed as `text`."""
+    constants = report.configuration.constants
+    switches = tuple((name, value) for name, value in constants if value.isidentifier())
+    # Without a title of its own, the headline only adds the number of steps to the verdict.
+    headline = str(words.title(trace)) if words.has_own_title(trace) else words.outcome(trace)
+    symptom = Symptom(
+        rule=finding.rule,
+        property=trace.property_name,
+        headline=headline,
+        place=_name_place(finding.cause.span if finding.cause else finding.span),
+        switches=switches,
+    )
+
+    steps = trace.execution.steps if trace.execution else ()
+    origins = (step.action.origin for step in steps)
+    spans = {origin.span for origin in origins if origin.kind not in (Kind.FAULT, Kind.RECOVERY)}
+    code = frozenset(map(_name_place, spans))
+    return Run(symptom, code, trace.length, text)
+
+
+def _name_place(span: Span) -> str:
+    """Return a name that is the same in every process, by whichever path a model imports the file."""
+    return f"{os.path.realpath(span.source.name)}:{span.start}"

@@ -23,7 +23,7 @@ from typing import NamedTuple
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.optional import limits_slow_timeouts
 from dsmc.frontend.lower.procs import procs
-from dsmc.frontend.lower.transactions.analysis import analyse
+from dsmc.frontend.lower.transactions import analyse
 from dsmc.frontend.prelude.components import REMOTE_CALL
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.ir import expr as x

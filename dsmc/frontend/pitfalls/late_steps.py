@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
-from dsmc.frontend.lower.transactions.analysis import Transactions, list_outside_variables
+from dsmc.frontend.lower.transactions import Transactions, list_outside_variables
 from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call
 from dsmc.ir import stmt as s
 from dsmc.ir.flow import AnyLoop, Flow

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Span
-from dsmc.frontend.lower.transactions.analysis import (
+from dsmc.frontend.lower.transactions import (
     Transactions,
     analyse,
     list_marks,

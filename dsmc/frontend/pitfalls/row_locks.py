@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.lower.transactions.analysis import (
+from dsmc.frontend.lower.transactions import (
     analyse,
     has_delivery,
     list_database_variables,

@@ -16,11 +16,10 @@ from functools import partial
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.lower.transactions.analysis import Transactions, analyse, list_marks
+from dsmc.frontend.lower.transactions import Transactions, analyse, list_marks
 from dsmc.frontend.pitfalls.database_calls import MAY_WRITE, find_call, list_calls
-from dsmc.frontend.pitfalls.suspect import Suspect, Witness
+from dsmc.frontend.pitfalls.suspect import Suspect, Witness, instrument, make_ghost, report_if
 from dsmc.frontend.pitfalls.transactions import inline_marked_calls
-from dsmc.frontend.pitfalls.witnesses import instrument, make_ghost, report_if
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

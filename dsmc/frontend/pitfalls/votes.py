@@ -15,8 +15,7 @@ from functools import partial
 from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.source import Span
 from dsmc.frontend.guarantees import find_history, find_parts, list_events
-from dsmc.frontend.pitfalls.suspect import Suspect, Witness
-from dsmc.frontend.pitfalls.witnesses import instrument, make_ghost, report_if
+from dsmc.frontend.pitfalls.suspect import Suspect, Witness, instrument, make_ghost, report_if
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t

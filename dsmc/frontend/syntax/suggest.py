@@ -14,8 +14,8 @@ from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.source import Source, Span
 from dsmc.frontend.syntax.context import explain_misplaced, find_start
 from dsmc.frontend.syntax.elsewhere import SYNONYMS, advice, suggest_form
-from dsmc.frontend.syntax.fault_lines import advise_on_late_modifier
 from dsmc.frontend.syntax.recognize import END, Recognizer
+from dsmc.ir.faults import FAULTS
 
 _OPENING = {"LPAR": "RPAR", "LSQB": "RSQB", "_LSET": "_RSET", "_LBRACE": "_RBRACE"}
 _CLOSING = {closing: opening for opening, closing in _OPENING.items()}
@@ -265,3 +265,22 @@ def word_for_name(token: Token, source: Source) -> Diagnostic:
         _span(token, source),
         help=f"choose another name, such as `{token}_`",
     )
+
+
+# ---------------------------------------------------------------- fault lines
+# Explains a part of a fault line that follows its condition, as in `crash A when busy at most 1`.
+
+
+def advise_on_late_modifier(tokens: list[Token], at: int) -> str:
+    """Return the help for a modifier at which the parser stops after `when`, or nothing."""
+    before = tokens[find_start(tokens, at) : at]
+    if "when" not in before:
+        return ""
+    rest = " ".join(tokens[at:])
+    for name, form in FAULTS.items():
+        if name.partition(" ")[0] != before[0]:
+            continue
+        for modifier in ("at most", *form.words):
+            if rest.startswith(f"{modifier} "):
+                return f"move `{modifier}` before `when`: the condition ends a fault line"
+    return ""

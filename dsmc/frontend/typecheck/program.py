@@ -20,7 +20,7 @@ from dsmc.frontend.typecheck.declarations import (
     roles,
 )
 from dsmc.frontend.typecheck.declarations.declare import declare
-from dsmc.frontend.typecheck.declarations.never_stuck import check_modifiers
+from dsmc.frontend.typecheck.declarations.histories import check_modifiers
 from dsmc.frontend.typecheck.declarations.pinned_network import check_pinned_network
 from dsmc.frontend.typecheck.declarations.protocol import Items, declared_as
 from dsmc.frontend.typecheck.expansion import Expanded, annotate, expand, list_instances, list_uses
@@ -36,7 +36,7 @@ from dsmc.frontend.typecheck.expressions import (
     types,
     variables,
 )
-from dsmc.frontend.typecheck.histories import commits, database_history, definitions, sagas
+from dsmc.frontend.typecheck.histories import database_history, definitions, events, sagas
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.typecheck.remote_calls import list_call_instances
 from dsmc.frontend.typecheck.resolver.errors import drop_errors_of_duplicates
@@ -214,7 +214,7 @@ def check_items(scope: Scope, items: Items, instance: Instance) -> Program:
         program = histories.note_servers(program)
         judged = {promise.history for promise in promises}
         scope.problems.extend(sagas.require_begins(program, judged))
-        commits.require_ids(scope, program)
+        events.require_ids(scope, program)
     check_modifiers(scope, program)
     return program
 

@@ -3,27 +3,38 @@
 from __future__ import annotations
 
 import functools
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+import unicodedata
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import islice
 from typing import NamedTuple
 
 from dsmc.base.caching import cached_property
+from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import replace
-from dsmc.base.limits import enforce, overtime
+from dsmc.base.graphs import find_reachable
+from dsmc.base.limits import enforce, overtime, polled
 from dsmc.histories.budget import LIMITS, Budget, describe_limit
 from dsmc.histories.declarations import Need, Subject
-from dsmc.histories.declarations.events import modify_order
+from dsmc.histories.declarations.events import NO_BLOCKING, modify_order
+from dsmc.histories.declarations.model import Premise
 from dsmc.histories.events.broadcasts import BroadcastJudge, Groups
 from dsmc.histories.events.commits import CommitJudge
 from dsmc.histories.events.findings import Anomaly, EventFinding, explain, name_ids
 from dsmc.histories.events.guarantees import GUARANTEES, Guarantee, list_defaults
-from dsmc.histories.events.model import NOUNS, Assumptions, Events, Judge, Outcome, translate_event
-from dsmc.histories.events.notes import HINT_STATES, list_notes, note_slips, suggest_skew
-from dsmc.histories.events.readings import check_excuses, select_readings
+from dsmc.histories.events.model import (
+    NOUNS,
+    Assumptions,
+    Event,
+    Events,
+    Judge,
+    Outcome,
+    translate_event,
+)
 from dsmc.histories.events.sagas import SagaJudge
 from dsmc.histories.fitting import normalise
 from dsmc.histories.formats.events import make_name, reject_event
-from dsmc.histories.formats.mistakes import refuse_all
+from dsmc.histories.formats.mistakes import UNKNOWN, refuse_all
 from dsmc.histories.guarantees import ALL, is_of_events, named
 from dsmc.histories.model import Value
 from dsmc.histories.observing.observers import HistoryEvent
@@ -309,3 +320,162 @@ def _check_keys(recording: Events) -> None:
         if event.method in ("send", "deliver") and not is_pair:
             help = 'for `per_key`, write "arg": [key, value]'
             reject_event(recording, event, "this message has no key", help)
+
+
+# ---------------------------------------------------------------- readings
+# Finds the stricter readings of the guarantees that are checked on a recording of events.
+
+
+def select_readings(
+    guarantee: Guarantee, stated: Collection[Guarantee], recording: Events, assumptions: Assumptions
+) -> Iterator[Guarantee]:
+    """Yield the readings of a guarantee that apply to a recording, and are neither stated nor excused."""
+    for reading, premise in guarantee.list_readings():
+        is_skipped = reading in stated or reading.name in assumptions.excuses
+        is_only_at_rest = not reading.declaration.safety
+        if is_skipped or (is_only_at_rest and assumptions.partial):
+            continue
+        if _is_met(premise, stated, recording):
+            yield reading
+
+
+def _is_met(premise: Premise, stated: Iterable[Guarantee], recording: Events) -> bool:
+    match premise:
+        case Premise.RESTART:
+            failures = (event for own in recording.failures.values() for event in own)
+            return any(event.method == "restart" for event in failures)
+        case Premise.DESTINATIONS:
+            return any(event.destinations is not None for event in recording.iterate_all())
+        case Premise.NO_SAGA_OUTCOME:
+            return all(guarantee.declaration.name != "all_or_compensated" for guarantee in stated)
+        case _:
+            assert premise is Premise.NONE
+            return True
+
+
+def check_excuses(excuses: Sequence[str], stated: Iterable[Guarantee]) -> None:
+    """Raise `Mistakes` for a name that is no reading of the stated guarantees, or of their readings."""
+
+    def list_direct(guarantee: Guarantee) -> list[Guarantee]:
+        return [reading for reading, _ in guarantee.list_readings()]
+
+    direct = [reading for guarantee in stated for reading in list_direct(guarantee)]
+    names = sorted(reading.name for reading in find_reachable(direct, list_direct))
+    for excuse in excuses:
+        if excuse not in names:
+            choice = f"choose from {', '.join(names)}" if names else "remove --excuses"
+            message = f"`{excuse}` is not a stricter reading of the checked guarantees"
+            refuse_all(message, did_you_mean(excuse, names) or choice, UNKNOWN)
+
+
+# ---------------------------------------------------------------- notes
+# Says what a verdict on recorded events takes for granted, and what looks like a slip in the input.
+
+#: The skews that a report suggests, in seconds, the largest first.
+_SMALL_SKEWS = {"1s": 1.0, "100ms": 0.1, "10ms": 0.01, "1ms": 0.001}
+#: The budget of that hint: its seconds, and the states for the orders of each saga.
+_HINT_SECONDS = 5.0
+HINT_STATES = 1000
+
+
+def note_slips(recording: Events, assumptions: Assumptions) -> list[str]:
+    """Return the notes on the input, which belong to every verdict."""
+    notes = []
+    for names in (recording.nodes, recording.by_id):
+        if twins := _find_similar_names(names):
+            notes.append(f"{twins} look alike, but count as different names")
+    if silent := [node for node in assumptions.nodes if node not in recording.nodes]:
+        notes.append(f"--nodes names {name_ids(silent)}, but no line has that session")
+    if ids := [id for id, events in polled(recording.by_id.items()) if _goes_back(events)]:
+        notes.append(
+            f"a node's times contradict the order of its lines in {name_ids(ids)}; the lines count,"
+            ' so sort them, or give each process a "session" of its own'
+        )
+    return notes
+
+
+def list_notes(recording: Events, guarantee: Guarantee, assumptions: Assumptions) -> list[str]:
+    """Return what any verdict on a guarantee takes for granted."""
+    subject = recording.subject
+    notes = []
+    if guarantee.declaration.name == "all_or_compensated":
+        if not assumptions.steps:
+            notes.append("without --steps, a step that no saga performs goes unnoticed")
+    elif subject is Subject.COMMIT:
+        if not assumptions.nodes and guarantee.declaration.name != NO_BLOCKING:
+            notes.append(
+                "without --nodes, a voter that has no vote in the recording goes unnoticed"
+            )
+    elif guarantee.declaration.progress and not assumptions.nodes:
+        notes.append("without --nodes, a member that delivers nothing goes unnoticed")
+    elif guarantee.declaration.progress and subject is Subject.BROADCAST:
+        notes += _note_outsiders(recording, assumptions.nodes)
+    return notes
+
+
+def _note_outsiders(recording: Events, members: Sequence[Value]) -> Iterator[str]:
+    receivers = (event.node for event in recording.iterate_all() if event.method == "deliver")
+    if outsiders := [node for node in dict.fromkeys(receivers) if node not in members]:
+        yield (
+            f"--nodes leaves out {name_ids(outsiders)}, so a message to the whole group need not"
+            " be delivered there"
+        )
+
+
+def _find_similar_names(names: Iterable[Value]) -> str:
+    """Return two names that differ only in case, surrounding spaces or Unicode form, if there are any."""
+    spellings: dict[str, str] = {}
+    for name in polled(map(str, names)):
+        folded = unicodedata.normalize("NFKC", name).casefold().strip()
+        if spellings.setdefault(folded, name) != name:
+            return f'"{spellings[folded]}" and "{name}"'
+    return ""
+
+
+def _goes_back(events: Sequence[Event]) -> bool:
+    latest: dict[Value, int] = {}
+    for event in events:
+        if event.time is not None:
+            if event.time < latest.get(event.node, event.time):
+                return True
+            latest[event.node] = event.time
+    return False
+
+
+def suggest_skew(
+    make_judge: Callable[[Assumptions], Judge],
+    guarantee: Guarantee,
+    assumptions: Assumptions,
+    violating: Sequence[Value],
+) -> list[str]:
+    """Return a note on the faulty ids that would hold if the clocks differed a little more."""
+    notes = []
+    excused_count = 0
+    with suppress(*LIMITS), enforce(_HINT_SECONDS):  # a hint must not cost the verdict
+        for text, skew in _SMALL_SKEWS.items():
+            if skew <= assumptions.skew:
+                break
+            judge = make_judge(replace(assumptions, skew=skew))
+            violating = _select_excused(judge, violating, is_complete=assumptions.complete)
+            if not violating or len(violating) < excused_count:
+                break
+            excused_count = len(violating)
+            notes = [
+                f"the clocks may be at fault: with --skew {text}, {guarantee.name} would hold for"
+                f" {name_ids(violating)}"
+            ]
+    return notes
+
+
+def _select_excused(judge: Judge, ids: Sequence[Value], *, is_complete: bool) -> list[Value]:
+    holds: dict[Hashable, bool] = {}
+    excused = []
+    for id in ids:
+        shape = judge.find_shape(id)
+        if shape not in holds:
+            outcome = judge.judge(id)
+            is_lacking = is_complete and outcome.omission
+            holds[shape] = not (outcome.breach or outcome.doubt or is_lacking)
+        if holds[shape]:
+            excused.append(id)
+    return excused

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from dsmc.analyses.cap import table as cap
-from dsmc.analyses.cap.waiting import WaitingClients
+from dsmc.analyses import cap
+from dsmc.analyses.cap import WaitingClients
 from dsmc.analyses.families import is_vacuous
 from dsmc.base.frozen import replace
 from dsmc.checker.comparison.cap.classes import Class, Finding, Row

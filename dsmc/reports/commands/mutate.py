@@ -7,8 +7,8 @@ from typing import Any
 
 import click
 
-from dsmc.analyses.mutation import report
-from dsmc.analyses.mutation.run import Fate, Mutated, Scope
+from dsmc.analyses import mutation
+from dsmc.analyses.mutation import Fate, Mutated, Scope
 from dsmc.checker.inputs.unused import describe_unused
 from dsmc.frontend.project import Job
 from dsmc.reports.basis import Basis, diagnostic_data
@@ -22,7 +22,7 @@ def build_document(found: Mutated, bases: Mapping[str, Basis]) -> Document:
     has_several_models = len(bases) > 1
     rows = []
     for mutant in found.mutants:
-        fate, *rest = report.row(mutant, models=has_several_models)
+        fate, *rest = mutation.row(mutant, models=has_several_models)
         rows.append((click.style(fate, fg=_COLOURS[mutant.fate]), *rest))
     table = Table(("", "location", "change", "killed by"), rows) if rows else None
 
@@ -32,7 +32,7 @@ def build_document(found: Mutated, bases: Mapping[str, Basis]) -> Document:
         if scope := found.scopes.get(name):
             lines += describe_unused(scope.unused)
         notes += [f"{name}: {line}" if has_several_models else line for line in lines]
-    return Document("", table, notes, conclusion=f"{report.summary(found)}\n", states_basis=True)
+    return Document("", table, notes, conclusion=f"{mutation.summary(found)}\n", states_basis=True)
 
 
 def as_data(jobs: Sequence[Job], found: Mutated, bases: Mapping[str, Basis]) -> dict[str, Any]:
@@ -42,7 +42,7 @@ def as_data(jobs: Sequence[Job], found: Mutated, bases: Mapping[str, Basis]) -> 
         scope = found.scopes.get(name, Scope("", ()))
         qualifiers = {"within": scope.within, "unused": list(scope.unused)}
         configurations.append({"model": name, **basis.as_data(), **qualifiers})
-    return report.as_data(str(jobs[0].path), [job.name for job in jobs], found) | {
+    return mutation.as_data(str(jobs[0].path), [job.name for job in jobs], found) | {
         "mistakes": list(map(diagnostic_data, found.mistakes)),
         "configurations": configurations,
     }

@@ -7,7 +7,7 @@ from typing import Any
 
 from dsmc.analyses.solve import report, run
 from dsmc.base.frozen import replace
-from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.details import read_configuration
 from dsmc.checker.inputs.unused import describe_unused
 from dsmc.checker.results import Result
 from dsmc.reports.basis import Basis

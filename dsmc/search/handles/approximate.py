@@ -2,7 +2,7 @@
 
 The *coarse* search has every reachable state and others, so only its proofs count. The search with *few
 zones* has only some of the reachable states, so only its hits count. Both approximations are made in C,
-and `docs/design/zones.md` describes them. They run in turns with the exact search (`checker.plan.zones`).
+and `docs/design/zones.md` describes them. They run in turns with the exact search (`checker.plan.symbolic`).
 """
 
 from __future__ import annotations

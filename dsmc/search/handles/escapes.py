@@ -23,7 +23,7 @@ from itertools import compress
 from dsmc.backends.symbolic.paths import UnsupportedError
 from dsmc.base.limits import poll, polled
 from dsmc.base.work import add_work, is_out_of_work
-from dsmc.engine.stuck.reachability import NodeSet
+from dsmc.engine.stuck import NodeSet
 from dsmc.ir import system as y
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.native.binding.work_graph import EdgeKind, WorkGraph

@@ -46,11 +46,10 @@ from dsmc.reduce.symmetry.permute import Symmetric
 from dsmc.search.goal import Goal
 from dsmc.search.space import BatchControl, Counts, Event, LostTraceError, Recovered, StateSpace
 from dsmc.search.symbolic.audit import LookupBudget, audit_search
-from dsmc.search.symbolic.loops import Loops
 from dsmc.search.symbolic.properties import Judge
 from dsmc.search.symbolic.runs import Hit, RunBuilder, excuse_lost_runs
 from dsmc.search.symbolic.store import Node, Source, Store
-from dsmc.search.symbolic.widening import WideningStore
+from dsmc.search.symbolic.widening import Loops, WideningStore
 from dsmc.smt.linear.solver import LinearSolver, OpenQueryError
 
 #: The limits are checked after this many states are expanded, or after this much work of the solver.

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dsmc.backends.python.worlds import make_world
 from dsmc.ir import system as y
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.accesses import list_reads
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.graph import UNRELATED

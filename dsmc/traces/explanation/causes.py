@@ -22,7 +22,7 @@ from dsmc.traces.explanation.races import interleaves, overtakes
 from dsmc.traces.explanation.replays import Replays, can_replay
 from dsmc.traces.explanation.reversals import find_decisions
 from dsmc.traces.explanation.slow_threads import add_unreached_write
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.components import uses_components
 from dsmc.traces.record.data import AnyTrace, TraceData
 from dsmc.traces.record.findings import Finding, Missed, Race, Reversal, TurningPoint, Unfinished

@@ -21,7 +21,7 @@ from dsmc.ir.ops import RangeError
 from dsmc.reduce.delays.step import TICKS_IN_REACH
 from dsmc.traces.explanation.cone import Cone
 from dsmc.traces.explanation.lasso import Goal
-from dsmc.traces.minimal.budget import TICKS, Budget, Spent, weigh_state
+from dsmc.traces.minimal import TICKS, Budget, Spent, weigh_state
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.record.following import Path
 from dsmc.traces.record.threads import name_node

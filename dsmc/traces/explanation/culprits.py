@@ -10,7 +10,7 @@ from dsmc.base.frozen import replace
 from dsmc.traces.explanation.continuation import has_failure
 from dsmc.traces.explanation.races import find_race, has_faults, is_same_thread
 from dsmc.traces.explanation.replays import Replays, find_actor
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.components import list_failures
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Failure, Finding, Unfinished

@@ -6,26 +6,39 @@ need it, and in turn needs what it reads itself. `record.graph` describes the re
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from itertools import chain, dropwhile
 from math import inf
+from typing import NamedTuple, TypeVar
 
 from dsmc.backends.python.events import Received
 from dsmc.backends.python.worlds import make_world
+from dsmc.base.frozen import cache_on_node
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import find_statement, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.ir.access import head_of, looked_at
 from dsmc.ir.evaluate import evaluate
 from dsmc.ir.faults import BYZANTINE
+from dsmc.ir.system import Action
 from dsmc.ir.types import Set
-from dsmc.traces.explanation import control
 from dsmc.traces.explanation.absences import Absences, link_withheld
-from dsmc.traces.explanation.frontier import MessagePart, NeededMessages, NeededValues
 from dsmc.traces.explanation.relevance import Criterion, list_awaited
-from dsmc.traces.explanation.steps import find_test, has_effects, locate_own_part
-from dsmc.traces.record.accesses import Access, Evaluation, Location, Tracer, list_reads
+from dsmc.traces.explanation.steps import Test, find_test, has_effects, locate_own_part
+from dsmc.traces.explanation.why import decide
+from dsmc.traces.record.accesses import (
+    Access,
+    Evaluation,
+    Location,
+    Tracer,
+    list_reads,
+    make_step_world,
+)
 from dsmc.traces.record.changes import HIDDEN
-from dsmc.traces.record.code import is_quotable
+from dsmc.traces.record.code import is_inside, is_quotable, jumps
 from dsmc.traces.record.data import Step, TraceData
 from dsmc.traces.record.graph import Dependence, Edge, Graph, Vertex
 from dsmc.traces.record.locations import locate
@@ -171,7 +184,7 @@ class _StepWalk:
             self._nearest = self._root
 
         test = find_test(walk.trace, step)
-        test_matters = test and control.may_test_matter(self._system, test, walk.is_needed)
+        test_matters = test and may_test_matter(self._system, test, walk.is_needed)
         self._is_in_slice = self._criterion.is_sliced and (test_matters or self._may_matter())
         self._has_idle_test = test is not None and not test_matters
         #: The variables that the step reads for a condition, a message or an event.
@@ -367,14 +380,14 @@ class _StepWalk:
             return is_used or self._walk.is_needed(variable)
 
         branch = condition.statement
-        return branch is None or control.may_branch_matter(branch, is_needed)
+        return branch is None or may_branch_matter(branch, is_needed)
 
     def _find_enabled(self, condition: Evaluation) -> Vertex | None:
         """Return the nearest vertex of the code that a condition lets run."""
         branch = condition.statement
-        if branch is None or control.may_jump(branch):
+        if branch is None or may_jump(branch):
             return self._nearest
-        inside = [vertex for access, vertex in self._later if control.is_within(access, branch)]
+        inside = [vertex for access, vertex in self._later if is_within(access, branch)]
         return min(inside, key=lambda vertex: vertex.distance, default=None)
 
     def _list_prevented(self, condition: Evaluation) -> Iterator[Edge]:
@@ -382,9 +395,9 @@ class _StepWalk:
         assert self._taken is not None
         action = self._taken.action
         if condition.statement is not None:
-            skipped = control.find_skipped_code(self._system, action, condition)
+            skipped = find_skipped_code(self._system, action, condition)
         elif self._step.thread:
-            skipped = control.find_skipped_steps(self._system, action.origin)
+            skipped = find_skipped_steps(self._system, action.origin)
         else:
             return
 
@@ -417,3 +430,199 @@ def _is_message(evaluation: Evaluation) -> bool:
     """Is the evaluated expression the content of a `send`?"""
     mark = evaluation.statement
     return isinstance(mark, s.Mark) and mark.kind == "send" and evaluation.expr is mark.args[-1]
+
+
+# ---------------------------------------------------------------- frontier
+# What the later part of a run needs from the earlier part, while dependences are followed backwards.
+#
+# Each need is an edge whose far end is still open. It is closed by the write or the `send` that supplies the
+# value. Of several edges to one value only the shortest is kept, so the graph grows linearly with the run.
+
+Key = TypeVar("Key")
+
+
+class NeededValues:
+    """The locations whose current value is read later."""
+
+    def __init__(self) -> None:
+        self._by_variable = defaultdict[str, dict[Location, Edge]](dict)
+
+    def add(self, location: Location, edge: Edge) -> None:
+        """Record that a location is read."""
+        _keep_shorter(self._by_variable[location.variable], location, edge)
+
+    def list_edges(self, location: Location) -> list[Edge]:
+        """Return the edges that a write to a location would close."""
+        needed = self._by_variable[location.variable]
+        return [edge for part, edge in needed.items() if part.overlaps(location)]
+
+    def overwrite(self, target: Location, *, may_lose_update: bool) -> None:
+        """Go back across a write that replaces a whole value."""
+        needed = self._by_variable[target.variable]
+        for location in list(filter(target.contains, needed)):
+            if may_lose_update:
+                # The old value stays in the slice, one step farther away.
+                needed[location] = needed[location].extend(Dependence.OVERWRITTEN)
+            else:
+                del needed[location]
+
+    def forget_local_names(self) -> None:
+        """Go back across the start of a step. The names that it binds belong to no variable."""
+        self._by_variable[""].clear()
+
+
+class MessagePart(NamedTuple):
+    """A field of a kind of message, both by position. Without a field, the mere fact that it is sent."""
+
+    case: int
+    field: int | None = None
+
+
+class NeededMessages:
+    """The parts of messages that their receivers use, by the step that sends them."""
+
+    def __init__(self) -> None:
+        self._by_step = defaultdict[int, dict[MessagePart, Edge]](dict)
+
+    def add(self, sending_steps: Iterable[int], part: MessagePart, edge: Edge) -> None:
+        """Record that a part of the messages from some steps is used."""
+        for step in sending_steps:
+            _keep_shorter(self._by_step[step], part, edge)
+
+    def add_fields(
+        self, sending_steps: Collection[int], receiver: Action, uses: Iterable[tuple[x.Expr, Edge]]
+    ) -> None:
+        """Record the fields that some expressions of a receiving action use."""
+        if not sending_steps:
+            return
+        used: dict[x.Expr, Edge] = {}
+        for expression, edge in uses:
+            for operand in _list_operands(expression):
+                _keep_shorter(used, operand, edge)
+
+        for message in _list_received(receiver):
+            for position, field in enumerate(message.args):
+                # Any other field is fixed by a pattern, so all that the action does depends on it.
+                readers = (field, field.of) if isinstance(field, x.Field) else used
+                for reader in filter(used.__contains__, readers):
+                    self.add(sending_steps, MessagePart(message.case, position), used[reader])
+
+    def list_edges(self, step: int, part: MessagePart | None = None) -> list[Edge]:
+        """Return the edges to a part of what a step sends, or to all of it."""
+        return [edge for sent, edge in self._by_step[step].items() if part in (None, sent)]
+
+
+def _keep_shorter(edges: dict[Key, Edge], key: Key, edge: Edge) -> None:
+    shortest = edges[key].distance if key in edges else inf
+    if edge.distance < shortest:
+        edges[key] = edge
+
+
+def _list_received(action: Action) -> Iterator[x.Make]:
+    for statement in s.walk(action.body):
+        match statement:
+            case s.Mark("receive", (*_, x.Make() as message)):
+                yield message
+
+
+def _list_operands(expression: x.Expr) -> Iterator[x.Expr]:
+    """Yield an expression and its parts, except those of which only a field or the case is read."""
+    yield expression
+    whole = expression.of if isinstance(expression, x.Field | x.IsCase) else expression
+    for part in x.children(whole):
+        yield from _list_operands(part)
+
+
+# ---------------------------------------------------------------- control
+# Finds the code that a condition controls: what it lets run, and what it skips.
+#
+# An `if` inside a step has both branches in its statement. The `if` of a thread is a step of its own, so its
+# branches are other actions, which are recognised by their place in the source.
+
+#: The statements that can neither wait, send nor jump, unless they call something that does.
+_ASSIGNING = (ast.Assign, ast.Let, ast.LocalVariable, ast.Skip, ast.IfStatement, ast.ForStatement)
+
+
+def may_test_matter(system: y.System, test: Test, is_needed: Callable[[str], bool]) -> bool:
+    """Does the test of a thread control a wait, a send, a jump or a write to a needed variable?"""
+    for syntax in list_syntax(test.span):
+        statements = syntax.items if isinstance(syntax, ast.Block) else ()
+        if not all(isinstance(statement, _ASSIGNING) for statement in statements):
+            return True
+
+    for action in system.actions:
+        if is_inside(action.origin.span, test.span):
+            for name in filter(is_needed, s.assigned(action.body)):
+                if system.variable(name).purpose not in (y.Purpose.COUNTER, y.Purpose.LOOP):
+                    return True
+    return False
+
+
+def may_branch_matter(branch: s.Statement, is_needed: Callable[[str], bool]) -> bool:
+    """Does a branch or loop contain a jump, an event, a wait or a write to a needed variable?"""
+    for statement in s.walk((branch,)):
+        if isinstance(statement, s.Leave | s.Require | s.Assert) or s.is_emit(statement):
+            return True
+    return any(map(is_needed, s.assigned((branch,))))
+
+
+def may_jump(branch: s.Statement) -> bool:
+    """Can a branch leave its block? Then its condition also controls the code after it."""
+    return any(isinstance(statement, s.Leave) for statement in s.walk((branch,)))
+
+
+def is_within(access: Access, branch: s.Statement) -> bool:
+    """Is an access made by the code of a branch or loop?"""
+    evaluation = access.evaluation
+    if evaluation is None:
+        return False
+    return id(evaluation.statement or evaluation.expr) in _index_code(branch)
+
+
+@cache_on_node
+def _index_code(statement: s.Statement) -> set[int]:
+    return {*map(id, s.walk((statement,))), *map(id, s.all_exprs((statement,)))}
+
+
+def find_skipped_code(system: y.System, action: y.Action, condition: Evaluation) -> s.Block:
+    """Return the code that a branch inside a step skips. A loop skips its further iterations."""
+    branch = condition.statement
+    assert branch is not None
+    if isinstance(branch, s.Choose) and isinstance(condition.expr, x.Lit):
+        others = list(branch.branches)
+        del others[condition.expr.value]
+        return tuple(chain(*others))
+    if not isinstance(branch, s.If):
+        return (branch,)
+
+    world = make_step_world(system.functions_by_name, condition.state)
+    holds = decide(condition.expr, world, dict(condition.names))
+    taken = branch.then if holds else branch.orelse
+    if any(isinstance(statement, s.Leave) for statement in taken):
+        return tuple(dropwhile(lambda statement: statement is not branch, s.walk(action.body)))
+    return branch.orelse if holds else branch.then
+
+
+def find_skipped_steps(system: y.System, origin: y.Origin) -> s.Block:
+    """Return the code that a step of a thread skips, if that step is a test."""
+    test = find_statement(origin.span)
+    if not isinstance(test, Test):
+        return ()
+    if_true = test.then if isinstance(test, ast.IfStatement) else test.body
+    if_false = test.orelse if isinstance(test, ast.IfStatement) else None
+    holds = not origin.is_false_edge and origin.construct is not y.Construct.LOOP_END
+    taken = if_true if holds else if_false
+    skipped = if_false if holds else if_true
+
+    # After a jump or a call, the skipped code may be anywhere in the role.
+    skipped_syntax = list_syntax(skipped.span) if skipped else ()
+    skips_call = any(isinstance(syntax, ast.CallStatement) for syntax in skipped_syntax)
+    may_skip_any = skips_call or (isinstance(taken, ast.Block) and jumps(taken))
+
+    code: list[s.Statement] = []
+    for action in system.actions:
+        if action.origin.role != origin.role or action.origin.kind is not y.Kind.STEP:
+            continue
+        if may_skip_any or (skipped and is_inside(action.origin.span, skipped.span)):
+            code += action.body
+    return tuple(code)

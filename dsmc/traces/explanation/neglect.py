@@ -12,7 +12,7 @@ from dsmc.engine.machine import State
 from dsmc.ir import system as y
 from dsmc.traces.explanation.continuation import has_failure, is_global_tick, list_timed_timeouts
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Neglect
 from dsmc.traces.record.threads import name_node

@@ -10,7 +10,7 @@ from contextlib import suppress
 
 from dsmc.backends.python.machine import TracedStep
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.components import list_operations
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import Overtaking

@@ -20,7 +20,7 @@ from dsmc.ir.types import Value
 from dsmc.traces.explanation.continuation import Continuation, has_failure, identify_code
 from dsmc.traces.explanation.lasso import find_goal
 from dsmc.traces.explanation.waits import list_waits
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.changes import changes
 from dsmc.traces.record.data import Change, Message, Thread, TraceData
 from dsmc.traces.record.findings import Alternative

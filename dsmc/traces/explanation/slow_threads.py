@@ -19,7 +19,7 @@ from dsmc.ir.system import Construct, System
 from dsmc.traces.explanation.continuation import has_failure, is_global_tick
 from dsmc.traces.explanation.races import has_faults
 from dsmc.traces.explanation.replays import Replays, find_actor
-from dsmc.traces.minimal.budget import Spent
+from dsmc.traces.minimal import Spent
 from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.record.code import find_written, is_inside, is_written, list_enclosing
 from dsmc.traces.record.data import TraceData

@@ -19,7 +19,7 @@ from dsmc.frontend.lower.faults.unforced import separate_inner_faults
 from dsmc.ir import system as y
 from dsmc.ir.ops import RangeError
 from dsmc.traces.explanation.replays import Replays
-from dsmc.traces.minimal.budget import SOLVING, weigh_state
+from dsmc.traces.minimal import SOLVING, weigh_state
 from dsmc.traces.record.data import TraceData
 from dsmc.traces.record.findings import TurningPoint
 

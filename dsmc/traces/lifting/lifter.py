@@ -8,15 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from itertools import islice
+from itertools import islice, pairwise
 
-from dsmc.backends.python.machine import PythonMachine
+from dsmc.backends.python.machine import PythonMachine, StepKey, TracedStep
 from dsmc.base.caching import cached_property
 from dsmc.base.frozen import Frozen
+from dsmc.base.limits import polled
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.ir.system import AT_REST, System
+from dsmc.ir.system import AT_REST, Property, Quiescent, System
 from dsmc.reduce.interface import (
     Applied,
     ByEvents,
@@ -29,14 +30,14 @@ from dsmc.reduce.interface import (
     Stepwise,
     list_switches,
 )
+from dsmc.reduce.late import pair_deliveries
 from dsmc.reduce.symmetry.permute import Permutation, list_permutations, permuted_state
-from dsmc.traces.lifting.duplicates import consume_messages
 from dsmc.traces.lifting.expand import Expansion
-from dsmc.traces.lifting.resting import continue_to_rest
 from dsmc.traces.lifting.stepwise import EventLift, Lift, NormalisedLift
 from dsmc.traces.record.choices import share_choices
+from dsmc.traces.record.following import Follower, count_differences
 from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.validate import validate
+from dsmc.traces.runs.validate import decides, validate
 
 #: So many permutations of a run are tried before it counts as spurious.
 _RENAMINGS = 120
@@ -215,3 +216,82 @@ def _is_valid(machine: PythonMachine, name: str, run: Run) -> bool:
 
 def _get_number(machine: PythonMachine, name: str) -> int:
     return [prop.name for prop in machine.system.properties].index(name)
+
+
+# ---------------------------------------------------------------- duplicates
+# Removes needless duplication from a run in which every delivery leaves a copy (see `reduce.late`).
+
+
+def consume_messages(machine: PythonMachine, number: int, run: Run) -> Run:
+    """Return the run with each message consumed, unless it is needed again to decide the property."""
+    pairs = pair_deliveries(machine.system).items()
+    consuming_names = {copying.name: consuming.name for copying, consuming in pairs}
+    if not consuming_names:
+        return run
+
+    states = run.path
+    follower = Follower(machine)
+    steps = [machine.list_steps_between(*pair)[0] for pair in pairwise(states)]
+    keys = [step.key for step in steps]
+    # Go backwards, so that the states before each change stay valid.
+    for place in reversed(range(len(keys))):
+        key = keys[place]
+        if key.action not in consuming_names:
+            continue
+        changed_keys = [key._replace(action=consuming_names[key.action]), *keys[place + 1 :]]
+        later_states = _list_targets(follower, states[place], changed_keys, steps[place:])
+        if not later_states:
+            continue
+        candidate = run.with_path([*states[: place + 1], *later_states])
+        if decides(machine, number, candidate):
+            run = candidate
+            keys[place:] = changed_keys
+    return run
+
+
+def _list_targets(
+    follower: Follower, state: State, keys: Sequence[StepKey], originals: Sequence[TracedStep]
+) -> list[State]:
+    """Return the states after some steps, which choose like the originals; none if one is disabled."""
+    machine = follower.machine
+    states = [state]
+    for key, original in zip(keys, originals, strict=True):
+        targets = [step.target for step in follower.repeat(states[-1], *key)]
+        if not targets:
+            return []
+        if len(targets) > 1:
+            recorded = machine.decode(original.target)
+            targets.sort(key=lambda target: count_differences(machine, target, recorded))
+        states.append(targets[0])
+    return states[1:]
+
+
+# ---------------------------------------------------------------- resting
+# Continues a run of one subsystem until the others have come to rest too (see `reduce.subsystems`).
+#
+# Example: one client ends with a stale cache, while a second has not even started. That state is quiescent
+# only in the reduced system. The second client cannot change the first one's cache, so the violation is still
+# there once it has finished.
+
+#: The most steps that are added. If the others need more, the check searches without the reduction.
+_MOST_STEPS = 1_000
+
+
+def continue_to_rest(machine: PythonMachine, prop: Property, run: Run) -> Run:
+    """Add the steps that keep a run from being quiescent or deadlocked, while they lead to new states.
+
+    The result need not be at rest, so the caller must validate it.
+    """
+    path = list(run.states)
+    visited = set(path)
+    for _ in polled(range(_MOST_STEPS)):
+        successors: list[State] = []
+        work, own = machine.expand(path[-1], successors, [])
+        # The first `work` successors rule out quiescence, and the first `own` ones a deadlock.
+        due = successors[:work] if isinstance(prop, Quiescent) else successors[:own]
+        target = next((state for state in due if state not in visited), None)
+        if target is None:
+            break
+        path.append(target)
+        visited.add(target)
+    return Run(tuple(path))

@@ -2,27 +2,31 @@
 
 from __future__ import annotations
 
+import enum
 import os
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from difflib import SequenceMatcher
+from itertools import groupby, pairwise, zip_longest
 from pathlib import PurePath
-from typing import TypeAlias
+from typing import NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
 from dsmc.base.source import NOWHERE, Span
+from dsmc.frontend.prelude.components import COMPONENTS, QUEUE
+from dsmc.ir import names
 from dsmc.ir import types as t
 from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.show import show
-from dsmc.ir.system import Purpose, System, Variable
+from dsmc.ir.stmt import assigned
+from dsmc.ir.system import Kind, Purpose, Storage, System, Variable
 from dsmc.ir.types import Type, Value
 from dsmc.traces.formats import Detail
-from dsmc.traces.page.differences import Element, find_difference, join_elements
 from dsmc.traces.page.document import Data
-from dsmc.traces.page.names import name_shared_budget, name_variable
-from dsmc.traces.page.queues import holds_copies, holds_items, list_contents
 from dsmc.traces.record.changes import Values, shown
 from dsmc.traces.record.data import Message, Step, TraceData
+from dsmc.traces.record.phrases import find_value
+from dsmc.traces.record.terms import Form, Term, expand
 from dsmc.traces.record.threads import count_threads, name_thread
 from dsmc.traces.render.diagram import draw_body, frame_body
 from dsmc.traces.render.frame import TOP
@@ -36,6 +40,128 @@ from dsmc.traces.story.model import Story
 from dsmc.traces.story.thread_lanes import add_index_lanes
 from dsmc.traces.wording import words
 from dsmc.traces.wording.titles import where
+
+# ---------------------------------------------------------------- differences
+# Finds the parts of a value that a step changes, so that the state panel can mark only those.
+#
+# Example: from `[a: {1}, b: {}]` to `[a: {1, 2}, b: {}]`, `2` is added and all else is kept.
+#
+# The result is a list of segments of text. Without the removed ones, they spell the new value.
+
+_SEPARATOR = ", "
+
+
+class Element(NamedTuple):
+    """A member of a comma-separated list. Its `label` stands before it, as `n = ` or `key: ` does."""
+
+    #: A term, or a `Phrase` of one value. Any other text can only change as a whole.
+    value: Term | str
+    label: str = ""
+
+    def __str__(self) -> str:
+        return f"{self.label}{self.value}"
+
+
+class Edit(enum.StrEnum):
+    """What a step does to a segment."""
+
+    KEPT = "kept"
+    REMOVED = "removed"
+    ADDED = "added"
+
+
+class Segment(NamedTuple):
+    """A piece of the old or the new text."""
+
+    edit: Edit
+    text: str
+
+
+def join_elements(elements: Sequence[Element]) -> str:
+    """Return the text of a list."""
+    return _SEPARATOR.join(map(str, elements))
+
+
+def find_difference(old: Sequence[Element], new: Sequence[Element]) -> list[Segment]:
+    """Return the new text, with what it has lost and gained, in as few segments as possible."""
+    segments = [segment for segment in _compare_lists(old, new) if segment.text]
+    joined = []
+    for edit, neighbours in groupby(segments, key=lambda segment: segment.edit):
+        joined.append(Segment(edit, "".join(segment.text for segment in neighbours)))
+    return joined
+
+
+def _compare_lists(
+    old: Sequence[Element], new: Sequence[Element], *, is_set: bool = False
+) -> Iterator[Segment]:
+    """Yield the segments of a list. A removed element takes its separator with it."""
+    if not new:
+        yield Segment(Edit.REMOVED, join_elements(old))
+        return
+
+    is_at_start = True
+    for before, after in _pair_elements(old, new, is_set=is_set):
+        if after is None:
+            text = f"{before}{_SEPARATOR}" if is_at_start else f"{_SEPARATOR}{before}"
+            yield Segment(Edit.REMOVED, text)
+            continue
+        if not is_at_start:
+            yield Segment(Edit.KEPT, _SEPARATOR)
+        is_at_start = False
+        if before is None:
+            yield Segment(Edit.ADDED, str(after))
+        else:
+            yield from _compare_elements(before, after)
+
+
+def _pair_elements(
+    old: Sequence[Element], new: Sequence[Element], *, is_set: bool
+) -> Iterator[tuple[Element | None, Element | None]]:
+    """Yield the elements that correspond to each other. One that is added or removed is paired with None."""
+    has_same_labels = [element.label for element in old] == [element.label for element in new]
+    if has_same_labels and not is_set:
+        yield from zip(old, new, strict=True)
+        return
+
+    old_keys = [element.label or str(element) for element in old]
+    new_keys = [element.label or str(element) for element in new]
+    blocks = SequenceMatcher(a=old_keys, b=new_keys).get_opcodes()
+    for _, old_start, old_end, new_start, new_end in blocks:
+        yield from zip_longest(old[old_start:old_end], new[new_start:new_end])
+
+
+def _compare_elements(before: Element, after: Element) -> Iterator[Segment]:
+    if before.label != after.label:
+        yield Segment(Edit.REMOVED, str(before))
+        yield Segment(Edit.ADDED, str(after))
+        return
+
+    yield Segment(Edit.KEPT, after.label)
+    old = _find_term(before)
+    new = _find_term(after)
+    if str(old) == str(new):
+        yield Segment(Edit.KEPT, str(new))
+    elif (old.form, old.head) == (new.form, new.head):
+        opening, closing = new.brackets
+        yield Segment(Edit.KEPT, new.head + opening)
+        is_set = new.form is Form.SET
+        yield from _compare_lists(_list_elements(old), _list_elements(new), is_set=is_set)
+        yield Segment(Edit.KEPT, closing)
+    else:
+        yield Segment(Edit.REMOVED, str(old))
+        yield Segment(Edit.ADDED, str(new))
+
+
+def _find_term(element: Element) -> Term:
+    value = find_value(element.value)
+    return Term(Form.ATOM, str(element.value)) if value is None else expand(value)
+
+
+def _list_elements(term: Term) -> list[Element]:
+    return [Element(item.term, item.prefix) for item in term.items]
+
+
+# ---------------------------------------------------------------- trace view
 
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16
@@ -341,3 +467,139 @@ def _list_collected(of: Type, value: Value) -> Iterator[str]:
         elif item != t.default(of.value):
             content = show(of.value.of, item[1])
             yield name if content == name else f"{content} from {name}"
+
+
+# ---------------------------------------------------------------- names
+# What the state panel calls a variable. State that lowering adds is described, or left out.
+
+#: What follows the subject of a generated variable.
+_SUFFIXES = {Purpose.BUDGET: "", Purpose.QUORUM: "collected"}
+#: What a thread stores apart from its locals.
+_STORED = {
+    Purpose.LOOP: "loop values left",
+    Purpose.TIMER: "ticks left to wait",
+    Purpose.RECEIVED: "messages collected",
+}
+#: Descriptions of a node's flags; None if the panel shows the flag otherwise.
+_FLAGS = {
+    "starting": "yet to start",
+    "lies": "is Byzantine",
+    "forges": "may forge",
+    "gone": "is down for good",
+    "up": None,
+}
+
+
+def name_variable(variable: Variable) -> str | None:
+    """Return the name without its role, process or instance; None if it tells a reader nothing."""
+    name = names.written(variable.short_name)
+    purpose = variable.purpose
+    if variable.shown_at or (variable.is_in_component and not variable.is_hidden):
+        return _STORED.get(purpose) or names.drop_instance(name, names.written(variable.subject))
+    if variable.is_hidden or variable.storage is Storage.LOCAL or purpose is Purpose.COUNTER:
+        return None
+    if variable.storage not in (Storage.CONTROL, Storage.INTERNAL):
+        return name
+    if purpose in _SUFFIXES:
+        return f"{names.written(variable.subject)} {_SUFFIXES[purpose]}".strip()
+    if variable.name == names.DETECTOR_STABLE:
+        return "failure detector has stabilised"
+    if purpose is Purpose.STATUS:
+        return _FLAGS.get(variable.subject, name)
+    if purpose is Purpose.AUXILIARY and variable.storage is Storage.CONTROL:
+        return None  # such as the open transaction of each thread
+    is_shown = variable.owner or purpose is Purpose.SIGNATURES
+    is_bookkeeping = not is_shown or purpose in (Purpose.SCRATCH, Purpose.LOCK)
+    return None if is_bookkeeping else name.replace(".", " ")
+
+
+def name_shared_budget(system: System, variable: Variable) -> str:
+    """Return `restart Shop, Bank` for the budget of a fault line with several targets, or else nothing."""
+    if variable.purpose is not Purpose.BUDGET:
+        return ""
+    faults = (action for action in system.actions if not action.origin.is_interrupted)
+    spending = (fault for fault in faults if variable.name in assigned(fault.body))
+    # The span of each target reaches from the start of the line to that target.
+    spans = {fault.origin.span for fault in spending if fault.origin.kind is Kind.FAULT}
+    is_one_line = len(spans) > 1 and len({span.start for span in spans}) == 1
+    return max(spans, key=lambda span: span.end).text if is_one_line else ""
+
+
+# ---------------------------------------------------------------- queues
+# The rows of the state panel that say what a standard queue or topic holds.
+#
+# Both hide their variables from traces, which show their operations instead. A reader who steps through a
+# run needs the contents too, since an item that stays in its queue may be the whole bug.
+
+#: For the file of each component, the variable that has its items.
+_CONTENTS = {QUEUE.source_name: "entries", COMPONENTS["Topic"].source_name: "items"}
+_NOTHING = [Element("nothing")]
+
+
+def holds_items(variable: Variable) -> bool:
+    """Return whether a variable has the items of a queue or a topic, or copies of them."""
+    contents = _CONTENTS.get(variable.span.source.name)
+    return _name_in_component(variable) == contents or holds_copies(variable)
+
+
+def holds_copies(variable: Variable) -> bool:
+    """Return whether a variable has the duplicates that have yet to arrive in a queue."""
+    is_of_queue = variable.span.source.name == QUEUE.source_name
+    return is_of_queue and _name_in_component(variable) == "delayed"
+
+
+def _name_in_component(variable: Variable) -> str:
+    if not variable.is_in_component:
+        return ""
+    return names.drop_instance(names.written(variable.name), names.written(variable.subject))
+
+
+def list_contents(variable: Variable, value: Value) -> Iterator[tuple[str, list[Element]]]:
+    """Yield the name of each row, with its items from the oldest to the newest."""
+    of = variable.type
+    if isinstance(of, t.Map):
+        assert isinstance(of.value, t.Seq)
+        for partition, items in enumerate(value):
+            elements = [Element(shown(of.value.of, item)) for item in items]
+            yield f"partition {partition}", elements or _NOTHING
+    else:
+        assert isinstance(of, t.Seq)
+        assert isinstance(of.of, t.Record)
+        list_rows = _list_copies if holds_copies(variable) else _list_queue
+        yield from list_rows(dict(of.of.fields), value)
+
+
+def _list_copies(fields: dict[str, Type], records: Value) -> Iterator[tuple[str, list[Element]]]:
+    """Yield the row with the duplicates that are delayed."""
+    copies = []
+    for _case, *values in records:
+        parts = dict(zip(fields, values, strict=True))
+        copies += [Element(shown(fields["item"], parts["item"]))] * parts["count"]
+    yield "delayed copies", copies or _NOTHING
+
+
+def _list_queue(fields: dict[str, Type], entries: Value) -> Iterator[tuple[str, list[Element]]]:
+    """Yield the items that wait, and those that a consumer has taken but not acknowledged."""
+    holder_type = fields["holder"]
+    assert isinstance(holder_type, t.Option)
+    assert isinstance(holder_type.of, t.Tuple)
+    node_type, _ = holder_type.of.items
+
+    waiting = []
+    taken = []
+    for (
+        _,
+        *values,
+    ) in entries:  # a record, a tuple and an option begin with the number of their case
+        parts = dict(zip(fields, values, strict=True))
+        item = shown(fields["item"], parts["item"])
+        if parts["holder"] != t.default(holder_type):
+            _, (_, node, _) = parts["holder"]
+            taken.append(Element(f"{item} by {show(node_type, node)}"))
+        elif parts["key"] != t.default(fields["key"]):
+            _, key = parts["key"]
+            waiting.append(Element(f"{item} with key {key}"))
+        else:
+            waiting.append(Element(item))
+    yield "waiting", waiting or _NOTHING
+    yield "taken", taken or _NOTHING

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, pairwise, zip_longest
 from typing import NamedTuple
 
@@ -11,29 +12,33 @@ from dsmc.ir.faults import BYZANTINE
 from dsmc.ir.system import Purpose
 from dsmc.traces.explanation.steps import has_effects
 from dsmc.traces.formats import Detail
-from dsmc.traces.record.components import uses_components
-from dsmc.traces.record.data import Step, Tag, TraceData
-from dsmc.traces.record.phrases import StepRef, select
+from dsmc.traces.record.code import is_written
+from dsmc.traces.record.components import discards_reply, uses_components
+from dsmc.traces.record.data import NO_FAULT, Message, Need, Step, Tag, TraceData
+from dsmc.traces.record.findings import Reversal
+from dsmc.traces.record.messages import arrives_in_cycle
+from dsmc.traces.record.phrases import Phrase, StepRef, fill, join, select
 from dsmc.traces.record.timers import Countdown, Ending
 from dsmc.traces.record.transactions import find_uninterrupted
 from dsmc.traces.selection.picture import Keep, Omit, find_last_tests, find_marked
+from dsmc.traces.selection.retries import list_tested_messages
 from dsmc.traces.story import captions
-from dsmc.traces.story.arrows import list_arrows
 from dsmc.traces.story.brief import abridge
-from dsmc.traces.story.broadcasts import merge_broadcasts
+from dsmc.traces.story.captions import describe_omitted
 from dsmc.traces.story.column import drop_repeats, fit_rows
+from dsmc.traces.story.excerpts import describe_constants
 from dsmc.traces.story.folding import (
     describe_folded_rounds,
     describe_row,
     fold_steps,
+    merge_broadcasts,
     spell_caption,
 )
-from dsmc.traces.story.footer import list_notes, list_reasons
-from dsmc.traces.story.lane_order import order_nodes
 from dsmc.traces.story.message_captions import describe_late
 from dsmc.traces.story.model import (
     RACE,
     TIMER_LOOKS,
+    Arrow,
     Caption,
     Edge,
     Marker,
@@ -46,10 +51,12 @@ from dsmc.traces.story.model import (
 from dsmc.traces.story.repetitions import Repetition, find_repetitions, list_referenced
 from dsmc.traces.story.rounds import Series, describe_series, find_series
 from dsmc.traces.story.state_tags import list_state_tags
+from dsmc.traces.story.styles import BLUE, GREY, INK, ORANGE, RED
 from dsmc.traces.story.texts import DiagramTexts, Texts
 from dsmc.traces.story.thread_lanes import ThreadLanes, add_index_lanes, order_lanes
 from dsmc.traces.wording import words
-from dsmc.traces.wording.values import spell
+from dsmc.traces.wording.labels import LONGEST, list_labels
+from dsmc.traces.wording.values import abbreviate, describe_spelling, elide, spell
 
 
 class _Rows(NamedTuple):
@@ -381,3 +388,244 @@ def _list_edges(trace: TraceData) -> Iterator[Edge]:
     for cause in trace.culprits:
         if cause.overtaken_by is not None:
             yield Edge(cause.step, cause.overtaken_by, RACE, cause.sentence)
+
+
+# ---------------------------------------------------------------- lane order
+# Orders the nodes of a picture from left to right.
+#
+# Roles that one file declares keep their order, which its author has chosen. The order of imports says
+# nothing about a design, so roles from several files are placed where their arrows cross the fewest lanes.
+
+
+def order_nodes(trace: TraceData, *, moves_components: bool = False) -> list[int]:
+    """Return the lanes of a trace from left to right. The nodes of a role stay together.
+
+    Components come last, unless it `moves_components` to their users, or the roles move too.
+    """
+    lanes = list(range(len(trace.lanes)))
+    # The explorer's own path has no name. Its lanes must not move while it grows.
+    if not trace.name:
+        return lanes
+    moves_roles = _has_roles_in_several_files(trace)
+    if not (moves_roles or moves_components):
+        return lanes
+
+    hidden = set(trace.unrelated) if moves_components else set()
+    links = Counter((m.source, m.receiver) for m in trace.messages if m.number not in hidden)
+    groups = [lane.role or lane.name for lane in trace.lanes]  # a component has no role
+
+    def list_lanes(order: list[str]) -> list[int]:
+        return [lane for group in order for lane in lanes if groups[lane] == group]
+
+    def measure_arrows(order: list[str]) -> int:
+        places = {lane: place for place, lane in enumerate(list_lanes(order))}
+        length = 0
+        for (source, receiver), count in links.items():
+            if source in places and receiver in places:
+                length += count * abs(places[source] - places[receiver])
+        return length
+
+    # Roles are added as they first communicate. Of equally good places, each takes the rightmost.
+    by_appearance = [groups[lane] for link in links for lane in link]
+    roles = dict.fromkeys(lane.role for lane in trace.lanes if lane.role)
+    order = [] if moves_roles else list(roles)
+    for group in dict.fromkeys([*by_appearance, *groups]):
+        if group in order:
+            continue
+        choices = [[*order[:place], group, *order[place:]] for place in range(len(order) + 1)]
+        order = min(reversed(choices), key=measure_arrows)
+    return list_lanes(order)
+
+
+def _has_roles_in_several_files(trace: TraceData) -> bool:
+    """Is there no file with code of every role? Components and shared procedures add further files."""
+    files: dict[object, set[str]] = {}
+    for action in trace.execution.system.actions if trace.execution else ():
+        origin = action.origin
+        if origin.role and not origin.fault and is_written(origin.span):
+            files.setdefault(origin.role, set()).add(origin.span.source.name)
+    return bool(files) and not set.intersection(*files.values())
+
+
+# ---------------------------------------------------------------- footer
+# The sentences and the small print below a brief or normal picture.
+
+
+def list_reasons(trace: TraceData, texts: Texts) -> Iterator[str]:
+    """Yield the explanation, without what the rows say already."""
+    captioned = words.list_captioned(trace)
+    for reason in words.why(replace(trace, needs=())):
+        if reason not in captioned:
+            yield texts.relabel(reason)
+    for need in trace.needs:
+        if need != NO_FAULT:  # a run without faults shows by itself that it needs none
+            yield _describe_need(trace, need)
+
+
+def _describe_need(trace: TraceData, need: Need) -> str:
+    """Refer to a required fault by its step, whose row describes it."""
+    if need.verdict != "holds" or not need.steps or not need.restriction:
+        return need.text
+    outcome: str = Phrase(trace.name, " would hold")
+    if trace.is_further_kind:
+        outcome = "this kind of violation would not occur"
+    return fill("trigger in {}: {}, {}", StepRef(need.steps[0]), need.restriction, outcome)
+
+
+def list_notes(
+    trace: TraceData, texts: Texts, story: Story, implied: Collection[int]
+) -> Iterator[str]:
+    """Yield how to read the values, and what is left out. The `implied` steps need no row."""
+    lines = [story.title, story.context, *story.reasons]
+    lines += [caption.text for row in story.rows for caption in row.captions]
+    lines += [caption.text for caption in (*story.late, *story.end)]
+    labels = [tag.text for tag in story.tags]
+    labels += [arrow.label for arrow in story.arrows if arrow.forms]
+    if patterns := describe_spelling([*lines, *labels]):
+        yield Phrase("order of values: ", join(", ", patterns))
+
+    yield from _describe_omitted_lanes(trace, story)
+    drawn = {step.number for row in story.rows for step in row.steps}
+    hidden = texts.selection.find_messages(Omit.UNRELATED) if story.has_column else ()
+    yield from describe_omitted(trace, drawn.union(implied), hidden)
+
+    stated: set[tuple[str, str]] = set()
+    for finding in trace.findings:
+        if isinstance(finding, Reversal) and story.has_column:
+            stated.update((name, str(value)) for name, value in finding.switch.constants)
+    unstated = tuple(
+        (name, value)
+        for name, value in trace.constants
+        if (name, value) not in stated or name in trace.overridden
+    )
+    yield from describe_constants(replace(trace, constants=unstated), [*lines, *trace.reasons])
+
+
+def _describe_omitted_lanes(trace: TraceData, story: Story) -> Iterator[str]:
+    drawn = {story.lanes[lane].node for lane in story.order}
+    omitted = [node for node in range(len(trace.lanes)) if node not in drawn]
+    if not story.has_column:  # queues and tables need no lanes of their own here
+        omitted = [node for node in omitted if trace.lanes[node].role]
+    busy = {step.lane for step in trace.steps}
+    confirmed = set(trace.bystanders)
+    if idle := [story.name_lane(node) for node in omitted if node not in busy]:
+        yield Phrase("not drawn (idle): ", join(", ", idle))
+    if bystanders := [story.name_lane(node) for node in omitted if node in busy & confirmed]:
+        yield Phrase("not drawn (bystanders): ", join(", ", bystanders))
+    if others := [story.name_lane(node) for node in omitted if node in busy - confirmed]:
+        yield Phrase("not drawn: ", join(", ", others))
+
+
+# ---------------------------------------------------------------- arrows
+# Turns the messages of a trace into the arrows of a picture.
+
+_BRACKETS = ("begin", "commit", "rollback")
+
+
+def list_arrows(
+    trace: TraceData,
+    texts: Texts,
+    lanes: ThreadLanes,
+    lines: Iterable[Caption],
+    hidden: Collection[int],
+) -> tuple[Arrow, ...]:
+    """Return an arrow for each message. The first call to a component in a line stands for the others."""
+    messages = [lanes.move_message(message) for message in texts.messages]
+    hidden = set(hidden)
+    for line in lines:
+        calls_by_component: dict[int, list[Message]] = {}
+        for number in line.messages:
+            receiver = messages[number].receiver
+            if not lanes.tracks[receiver].role:
+                calls_by_component.setdefault(receiver, []).append(messages[number])
+        for calls in calls_by_component.values():
+            messages[calls[0].number] = _join_calls(calls)
+            hidden.update(call.number for call in calls[1:])
+
+    drawn = [m for m in messages if m.number not in hidden]
+    waiting = {*trace.outstanding, *texts.held}
+    forms = list_labels(m for m in drawn if m.ended is not None or m.number in waiting)
+    for number in list_tested_messages(trace).intersection(forms):
+        forms[number] = [abbreviate(messages[number].text)]  # the test may read any field
+    for item in drawn:
+        if item.queue:
+            forms[item.number] = [item.label, elide(item.label)]
+    return tuple(
+        Arrow(
+            number=m.number,
+            kind=m.kind,
+            label=m.label,
+            source=m.source,
+            sender=m.sender,
+            receiver=m.receiver,
+            sent=m.sent,
+            ended=m.ended,
+            fate=m.fate,
+            copy_of=m.copy_of,
+            forgery=m.forgery,
+            colour=_colour(trace, m),
+            emphasis=_emphasise(trace, m),
+            is_hidden=m.number in hidden,
+            forms=tuple(forms.get(m.number, ())),
+            successors=_list_successors(trace, trace.message(m.number)),
+            queue=m.queue,
+            is_discarded=_is_discarded(trace, m),
+        )
+        for m in messages
+    )
+
+
+def _list_successors(trace: TraceData, message: Message) -> tuple[int, ...]:
+    """Return the messages that take the place of one from before a cycle when the cycle repeats."""
+    loop = trace.loop
+    if loop is None or message.sent > loop:
+        return ()
+    of_cycle = (other for other in trace.messages if other.sent > loop)
+    return tuple(other.number for other in of_cycle if arrives_in_cycle(other, [message], loop))
+
+
+def _join_calls(calls: Sequence[Message]) -> Message:
+    label: str = join(", ", [m.label for m in calls])
+    if len(label) > LONGEST:  # one that names its key or value says most
+        main = next((m for m in calls if m.kind not in ("begin", m.label)), calls[0])
+        # Without the start and the end of a transaction, its writes would look committed.
+        shown = [
+            m.label if m is main else m.kind for m in calls if m is main or m.kind in _BRACKETS
+        ]
+        label = join(", ", shown)
+    return replace(calls[0], kind=label, text=str(label), label=label)
+
+
+def _emphasise(trace: TraceData, message: Message) -> str:
+    if message.number in trace.missed:
+        return "missed"
+    if _is_late(trace, message):
+        return "late"
+    return "chain" if message.number in trace.chain else ""
+
+
+def _is_late(trace: TraceData, message: Message) -> bool:
+    """Does a message lose a race?"""
+    if message.fate != "received" or message.sent == message.ended:
+        return False
+    losers = {culprit.step for culprit in trace.culprits if culprit.overtaken_by is not None}
+    return message.ended in losers
+
+
+def _is_discarded(trace: TraceData, message: Message) -> bool:
+    if message.fate != "received" or message.ended is None:
+        return False
+    receipt = trace.steps[message.ended]
+    return message.number in receipt.received and discards_reply(receipt)
+
+
+def _colour(trace: TraceData, m: Message) -> str:
+    emphasis = _emphasise(trace, m)
+    if emphasis == "missed":
+        return RED
+    is_fault = m.fate == "lost" or m.forger is not None or m.copy_of is not None
+    if is_fault or emphasis == "late":
+        return ORANGE
+    if emphasis == "chain":
+        return BLUE
+    return INK if m.fate == "received" and not _is_discarded(trace, m) else GREY

@@ -15,12 +15,13 @@ from dsmc.frontend.syntax.spans import find_expression, find_head, list_syntax
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import types as t
 from dsmc.ir.names import split_qualified, written
 from dsmc.ir.ops import Op
-from dsmc.ir.types import BOOL
+from dsmc.ir.types import BOOL, Int
 from dsmc.traces.explanation import branches
 from dsmc.traces.explanation.arithmetic import Calculation, list_final_calculations
-from dsmc.traces.explanation.computations import DEPTH, AnyReason, Computation, Reason
+from dsmc.traces.explanation.computations import DEPTH, AnyReason, Computation, Operation, Reason
 from dsmc.traces.explanation.relevance import list_conditions
 from dsmc.traces.explanation.steps import find_test
 from dsmc.traces.record.code import (
@@ -43,13 +44,12 @@ from dsmc.traces.record.phrases import (
     equate,
     fill,
     join,
+    list_terms,
     quote,
     select,
 )
-from dsmc.traces.selection.evaluations import Evaluations
+from dsmc.traces.selection.evaluations import COPIES, Evaluations, SourceValue
 from dsmc.traces.wording.conditions import describe_binding, describe_sum, name_truth, state_truth
-from dsmc.traces.wording.equations import is_long, write_formula, write_operation
-from dsmc.traces.wording.sources import describe_sources
 from dsmc.traces.wording.values import abbreviate
 
 #: The sign between two values if a comparison is true, and if it is false.
@@ -534,3 +534,115 @@ def _describe_switch(switch: Switch) -> str:
     elif isinstance(owner, s.Await | s.Require) and holds:
         return Phrase("passes ", quote_code(owner.span) or quote_code(condition))
     return fill("takes {} to be {}", quote_code(condition), name_truth(holds))
+
+
+# ---------------------------------------------------------------- sources
+# Says where a value comes from: its statement, with the values that this computes or passes on.
+
+_SENDS = ast.Send | ast.Reply | ast.Broadcast
+_PASSES = ast.Assign | ast.Let | ast.LocalVariable | ast.CallStatement | ast.ReturnStatement
+
+
+def describe_sources(
+    sources: Iterable[SourceValue], stated: set[Span]
+) -> Iterator[tuple[str, float]]:
+    """Yield a line for each statement, with the least distance of what the line says.
+
+    Other lines have `stated` some code already.
+    """
+    equations = defaultdict[Span, dict[Span, str]](dict)
+    distances = defaultdict[Span, list[float]](list)
+    for statement, value, distance in sources:
+        if value is None:
+            if any(is_inside(code, statement) for code in stated):
+                continue
+        elif value.span not in stated and (text := _write_value(value, statement)):
+            equations[statement].setdefault(value.span, text)
+        else:
+            continue
+        distances[statement].append(distance)
+
+    for statement, own in distances.items():
+        values = join(", ", dict.fromkeys(equations[statement].values()))
+        yield join(": ", [quote(write_span(statement)), values]), min(own)
+
+
+def _write_value(part: Computation, statement: Span) -> str:
+    """Return the equation for a part of a statement, or nothing if it would say nothing new."""
+    syntax = list_syntax(statement)[0]
+    value = Phrase(part.value or "")
+    if not isinstance(syntax, _PASSES | _SENDS) or part.span == statement:
+        return ""
+    if isinstance(syntax, ast.Assign) and is_inside(part.span, syntax.target.span):
+        return ""
+    if isinstance(part.syntax, COPIES):
+        # The change that an assignment makes shows the copied value already.
+        is_assigned = isinstance(syntax, ast.Let | ast.Assign)
+        is_plain = is_assigned or isinstance(part.expr.type, t.Role | t.NodeId)
+        text = "" if is_plain else equate(write_span(part.span), value)
+    elif formula := write_formula(part):
+        text = fill("{} = {}", formula, value)
+    elif isinstance(part.expr, x.Call) and (body := part.find_definition()) and write_formula(body):
+        text = fill("{} = {} = {}", write_span(body.span), write_formula(body), value)
+    else:
+        own = syntax.target.span.text if isinstance(syntax, ast.Assign) else ""
+        inputs = (equate(write_span(span), v) for span, v in part.list_inputs() if span.text != own)
+        text = join(", ", dict.fromkeys(inputs))
+    return "" if is_long(text) else text
+
+
+# ---------------------------------------------------------------- equations
+# Writes arithmetic with values in place of its operands, such as `19 * 50 div 1000`.
+
+_SUMS = ("+", "-")
+_PRODUCTS = ("*", "div", "mod")
+_FUNCTIONS = ("min", "max")
+_LONGEST_VALUES = 72
+
+
+def is_long(values: str) -> bool:
+    """Return whether some values are too many to state. A number counts as one digit."""
+    length = len(abbreviate(values))
+    for term in list_terms(values):
+        if term.source and isinstance(term.source.type, Int):
+            length -= len(term.head) - 1
+    return length > _LONGEST_VALUES
+
+
+def write_formula(one: Computation) -> str:
+    """Return an arithmetic expression or a range with values in place of its operands; else nothing."""
+    operation = one.strip_conversion().operation
+    return write_operation(operation) if operation else ""
+
+
+def write_operation(operation: Operation) -> str:
+    """Return an operator with the values of its operands."""
+    sign, operands = operation
+    texts = [_write_operand(operand, sign, is_first=not n) for n, operand in enumerate(operands)]
+    if sign in _FUNCTIONS:
+        return fill("{}({})", sign, join(", ", texts))
+    if len(operands) == 1:
+        return fill("-({})", write_formula(operands[0]))
+    return join(sign if sign == ".." else f" {sign} ", texts)
+
+
+def _write_operand(operand: Computation, sign: str, *, is_first: bool) -> str:
+    text = write_formula(operand) or Phrase(operand.value or "")
+    is_bare = sign in _FUNCTIONS or _reads_alike_bare(operand, sign, is_first=is_first)
+    return text if is_bare else fill("({})", text)
+
+
+def _reads_alike_bare(operand: Computation, sign: str, *, is_first: bool) -> bool:
+    """Does an operand need no parentheses? They also stay where a reader might doubt the precedence: around
+    `mod` in a sum, around shifts, and around a negative number that is divided or follows a sign.
+    """
+    inner = operand.operation
+    if inner is None or len(inner.operands) == 1:
+        value = operand.value and operand.value.value
+        is_negative = inner is not None or (isinstance(value, int) and value < 0)
+        return not is_negative or sign == ".." or (is_first and sign in (*_SUMS, "*"))
+    if inner.sign in _FUNCTIONS or (inner.sign == "**" and sign in (*_SUMS, *_PRODUCTS)):
+        return True
+    if sign in _SUMS:
+        return inner.sign in ("*", "div") or (is_first and inner.sign in _SUMS)
+    return is_first and sign in _PRODUCTS and inner.sign in _PRODUCTS

@@ -19,7 +19,7 @@ from dsmc.engine.stop import GROWS, states_limit
 from dsmc.frontend.project import Job
 from dsmc.ir.system import APART, NoError, System
 from dsmc.reduce.symmetry.detect import symmetry
-from dsmc.search.native import spill
+from dsmc.search.native import space
 from dsmc.search.native.binding import Search
 from dsmc.search.native.compiled import describe_risk
 from tests.support import agreement, plain_search, random_systems
@@ -131,7 +131,7 @@ def test_records_wait_in_a_file(
         unspilled.append(search.counts().spillable_words - os.fstat(descriptor).st_size // 8)
         return has_room
 
-    monkeypatch.setattr(spill, "LEAST_WORDS", 1)
+    monkeypatch.setattr(space, "LEAST_WORDS", 1)
     monkeypatch.setattr(Search, "spill", measure_spill)
     spilled = explore(machine, wanted, manner=manner, to_the_end=True)
     assert 0 <= min(unspilled) <= max(unspilled) < 8192  # less than the unit of the file

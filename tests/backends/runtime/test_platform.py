@@ -11,7 +11,7 @@ from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
 from dsmc.backends.c.toolchain import tinycc
-from dsmc.search.native.stack import Stack, bound_stack_use
+from dsmc.search.native.code import Stack, bound_stack_use
 from tests.support.common import ROOT, system_of
 
 DEEP = ROOT / "tests/data/platforms/deep.dsm"

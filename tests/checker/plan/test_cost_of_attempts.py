@@ -9,7 +9,7 @@ from dsmc.checker.findings import skip_search
 from dsmc.checker.plan import schedule
 from dsmc.checker.plan.explanation_budget import ExplanationBudget
 from dsmc.checker.plan.requests import AuditRequest, SearchSnapshot, follow
-from dsmc.checker.plan.unreduced import BreakEven, WorkLimit
+from dsmc.checker.plan.safety import BreakEven, WorkLimit
 from dsmc.checker.run import runner
 from dsmc.checker.run.context import RunState
 from dsmc.checker.run.turns import SymbolicTurns

@@ -9,7 +9,7 @@ from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import check
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Budget, Reason
-from dsmc.checker.run import pauses
+from dsmc.checker.run import searching
 from dsmc.checker.run.context import QueryContext
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.run.searching import Searcher
@@ -84,7 +84,7 @@ def test_a_law_has_a_resource_limit(monkeypatch):
 
 @pytest.mark.usefixtures("second_worker")
 def test_a_large_budget_ends_a_search_on_all_threads_at_one_milestone(monkeypatch):
-    monkeypatch.setattr(pauses, "MOST_ON_ONE_THREAD", 10)
+    monkeypatch.setattr(searching, "MOST_ON_ONE_THREAD", 10)
     machine = PythonMachine(system_of(INDEPENDENT.replace("< 8", "< 9")))
 
     def search(threads):

@@ -10,9 +10,9 @@ from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.countdown import Countdown
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.run.runner import Runner
-from dsmc.checker.strategies.stuck.caching import recall_or_search
 from dsmc.checker.strategies.stuck.driver import Proof, StuckAnswer
 from dsmc.checker.strategies.stuck.methods import StuckQuestion
+from dsmc.checker.strategies.stuck.search import recall_or_search
 from dsmc.frontend.variants import derive
 
 #: `low` is violated at once. The others need all 90,000 states.

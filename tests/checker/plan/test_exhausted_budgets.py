@@ -11,7 +11,7 @@ from dsmc.checker.cache.store import Cache, Store
 from dsmc.checker.comparison.cap.classes import Class
 from dsmc.checker.comparison.tolerance.search import find_tolerance
 from dsmc.checker.doubts import apply_doubts
-from dsmc.checker.nested.purposes import CheckPurpose, choose_options
+from dsmc.checker.nested import CheckPurpose, choose_options
 from dsmc.checker.results import Vacuous
 from dsmc.engine.outcome import Limits, Verdict
 from dsmc.reduce.plan import NO_REDUCTIONS

@@ -8,7 +8,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import api
 from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import Ledger
-from dsmc.checker.nested.purposes import CheckPurpose, Request, VariantTraits, choose_options
+from dsmc.checker.nested import CheckPurpose, Request, VariantTraits, choose_options
 from dsmc.checker.plan.totals import join_slices
 from dsmc.engine.outcome import Statistics
 from dsmc.reduce.plan import Reductions

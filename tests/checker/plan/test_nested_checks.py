@@ -5,7 +5,7 @@ import re
 import pytest
 
 from dsmc.checker.api import Options, check, load
-from dsmc.checker.nested.purposes import (
+from dsmc.checker.nested import (
     OPTIONS,
     POLICIES,
     CheckPurpose,
@@ -25,13 +25,13 @@ OUTERMOST = {
     "api.py": "begins a check",
     "explanations/kinds/collect.py": "makes the parent of the searches for further counterexamples",
     "comparison/cap/search.py": "makes the parent of the review of a verdict that it has inferred",
-    "nested/__init__.py": "is `run_nested`",
+    "nested.py": "is `run_nested`",
     "readings/decide.py": "makes the parent of the searches for readings",
     "review/hazards/added_guarantees.py": "makes the parent of the searches for an added guarantee's doubts",
     "review/loop.py": "makes the parent of each review's searches",
     "review/warnings.py": "makes the parent of an analysis's searches for warnings",
     "run/runner.py": "defines it",
-    "explanations/smaller/trial.py": "makes the parent of a smaller instance",
+    "explanations/smaller/trials.py": "makes the parent of a smaller instance",
     "strategies/lineage/checking.py": "makes the parent of its fault analysis",
     "review/dead_code.py": "makes the parent of a search that follows the checks of several models",
 }

@@ -9,7 +9,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.work import limit_work, measure_work
 from dsmc.checker.api import check, compile_job
 from dsmc.checker.plan import schedule
-from dsmc.checker.plan.analyses import Reanalyser
+from dsmc.checker.plan.escalation import Reanalyser
 from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import (
     Attempt,

@@ -16,8 +16,8 @@ from dsmc.engine.simulate import Plan, simulate
 from dsmc.engine.stop import Cause, cause_of
 from dsmc.reduce.plan import at_once
 from dsmc.search.goal import Goal
+from dsmc.traces import minimal
 from dsmc.traces.explanation import turning_point
-from dsmc.traces.minimal import budget
 from tests.support.common import system_of
 from tests.support.generator import load_text
 from tests.support.hunts import switch_off
@@ -175,7 +175,7 @@ def test_the_search_for_a_decisive_step_pays_for_the_messages_in_flight(monkeypa
 
     def weigh(machine, state):
         loads.append(machine.load(state))
-        return budget.weigh_state(machine, state)
+        return minimal.weigh_state(machine, state)
 
     monkeypatch.setattr(turning_point, "weigh_state", weigh)
     assert check(load_text(STARVED)).result("arrives").word == "violated"
@@ -212,10 +212,10 @@ def test_the_fault_analysis_says_when_its_budget_is_spent(monkeypatch):
 
 @pytest.mark.parametrize(("states", "is_cut_short"), [(100_000, True), (1, False)])
 def test_a_longer_check_minimises_longer(monkeypatch, states, is_cut_short):
-    monkeypatch.setattr(budget, "FOLLOWED", 40)
+    monkeypatch.setattr(minimal, "FOLLOWED", 40)
     monkeypatch.setattr(counterexamples, "_STATES_PER_EFFORT", states)
     text = "spec s\nvar n: 0..9\naction up when n < 9 { n += 1 }\ninvariant low { n < 9 }"
-    assert (f"low: {budget.SPENT}" in check(load_text(text)).notes) == is_cut_short
+    assert (f"low: {minimal.SPENT}" in check(load_text(text)).notes) == is_cut_short
 
 
 def test_a_goal_is_expected_to_be_reachable():

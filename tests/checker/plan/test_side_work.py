@@ -12,7 +12,7 @@ from dsmc.checker.plan.schedule import SideWorkKind, list_shares
 from dsmc.checker.plan.side_work import DirectTask, Scheduler, TurnFindings, find_stop
 from dsmc.checker.run.context import QueryContext, RunState
 from dsmc.checker.run.costs import make_meter
-from dsmc.checker.run.pauses import Pauses
+from dsmc.checker.run.searching import Pauses
 from dsmc.engine.outcome import Limits, Run, SearchConfig
 from dsmc.engine.progress import ObservedMilestone, Progress
 from dsmc.engine.stop import FIRST_FOUND, INTERRUPTED, Cause, Stop

@@ -6,7 +6,7 @@ import pytest
 
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, check_variant, load
-from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.details import read_configuration
 from dsmc.checker.inputs.fault_lines import list_fault_lines
 from dsmc.checker.limited import report_unknown
 from dsmc.checker.verdicts import find_result

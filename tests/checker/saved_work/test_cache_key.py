@@ -9,8 +9,8 @@ from dsmc.checker.api import Options, check, load
 from dsmc.checker.cache.findings import as_data
 from dsmc.checker.cache.key import UNKEYED, key_of
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.strategies import memory
-from dsmc.checker.strategies.memory import UNKEYED_OPTIONS
+from dsmc.checker.strategies import caching
+from dsmc.checker.strategies.caching import UNKEYED_OPTIONS
 from dsmc.engine.outcome import Limits
 from dsmc.frontend.compile import compile_job
 
@@ -146,7 +146,7 @@ def test_a_name_of_the_user_is_no_line(run):
 
 def test_a_note_that_names_a_line_is_not_reused_after_a_comment(run, monkeypatch):
     monkeypatch.setattr(
-        memory, "as_data", lambda *args: as_data(*args) | {"graph_note": "at line 5"}
+        caching, "as_data", lambda *args: as_data(*args) | {"graph_note": "at line 5"}
     )
     run(THREADS)
     assert run(THREADS).cached

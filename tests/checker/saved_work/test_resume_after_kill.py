@@ -14,7 +14,7 @@ from dsmc import Options, Reductions, load
 from dsmc.backends.python.machine import numbered
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check
-from dsmc.checker.plan import analyses
+from dsmc.checker.plan import escalation
 from dsmc.engine import progress
 from dsmc.search.native import space
 from dsmc.search.native.checkpoint import checkpointer
@@ -77,7 +77,7 @@ def copies(tmp_path, monkeypatch):
         checkpointer: {"MIN_INTERVAL": 0, "MAX_INTERVAL": 0},
         space: {"_SLICE": 1e4, "_FIRST_SLICE": 1e4},
         progress: {"_LEAST": 16, "_FRACTION": 2},
-        analyses: {"REANALYSIS_STATES": 50},
+        escalation: {"REANALYSIS_STATES": 50},
     }.items():
         for name, value in values.items():
             monkeypatch.setattr(module, name, value)

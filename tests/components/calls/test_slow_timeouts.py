@@ -5,8 +5,8 @@ import pytest
 from dsmc import Mistakes, Overrides
 from dsmc.checker.api import compile_job, load
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.checker.details.configuration import evaluate_configuration
-from dsmc.checker.explanations.smaller.dimensions import list_dimensions
+from dsmc.checker.details import evaluate_configuration
+from dsmc.checker.explanations.smaller.order import list_dimensions
 from tests.support.meaning.compare import compare
 from tests.support.meaning.sample import open_text
 from tests.support.specs.remote_calls import FAULTS, write_bounded

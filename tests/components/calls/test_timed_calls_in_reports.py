@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Limits, Options, load
 from dsmc.checker.api import check
-from dsmc.checker.details.configuration import evaluate_configuration
+from dsmc.checker.details import evaluate_configuration
 from tests.support.common import words
 
 CALLS = """import "std/rpc.dsm"

@@ -7,7 +7,7 @@ import pytest
 from dsmc import Options, load
 from dsmc.checker.api import check_variant
 from dsmc.checker.checkpoints.corrections import list_corrections
-from dsmc.checker.details.configuration import KEPT_LINKS, evaluate_configuration
+from dsmc.checker.details import KEPT_LINKS, evaluate_configuration
 from dsmc.frontend.compile import compile_job, program_of
 from dsmc.frontend.lower.servers import find_cap_topology
 from dsmc.frontend.variants import derive

@@ -4,7 +4,7 @@ import pytest
 
 from dsmc import Options, load
 from dsmc.checker.api import check
-from dsmc.checker.details.configuration import evaluate_configuration
+from dsmc.checker.details import evaluate_configuration
 
 STORE = """message Put
 message Stored

@@ -8,8 +8,7 @@ from typing import Any
 import pytest
 from hypothesis import given
 
-from dsmc.backends.history_values import specification
-from dsmc.backends.objects import Typed
+from dsmc.backends.history_values import Typed, specification
 from dsmc.base.source import Source
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.engine.outcome import Verdict

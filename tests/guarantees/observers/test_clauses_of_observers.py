@@ -12,7 +12,7 @@ from dsmc.histories.budget import Budget
 from dsmc.histories.check import guarantee
 from dsmc.histories.objects import SPECIFICATIONS
 from dsmc.histories.observing.commitment import AtomicCommit
-from dsmc.histories.observing.database.observer import Connection, DatabaseEvent, DatabaseObserver
+from dsmc.histories.observing.database import Connection, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.delivery import Broadcast, PerKey
 from dsmc.histories.observing.effects import EffectObserver
 from dsmc.histories.observing.linearizability import Linearizable

@@ -6,8 +6,7 @@ from random import Random
 import pytest
 
 from dsmc.histories.declarations import Family, Subject, list_declarations
-from dsmc.histories.observing.database.cycles import ANTI, RULES
-from dsmc.histories.observing.database.observer import DatabaseEvent, DatabaseObserver
+from dsmc.histories.observing.database import ANTI, RULES, DatabaseEvent, DatabaseObserver
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from tests.reference.databases import COMMITS, check_log
 

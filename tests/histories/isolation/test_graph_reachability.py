@@ -6,7 +6,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from dsmc.histories.isolation.graph import Graph, topological
-from dsmc.histories.isolation.reach import Reach
+from dsmc.histories.isolation.polygraph import Reach
 from tests.support.isolation_oracle import closure
 
 NODES = 7

@@ -6,8 +6,7 @@ import re
 
 import pytest
 
-from dsmc.cli.docgen import replace_generated
-from dsmc.cli.guarantee_tables import list_guarantee_tables
+from dsmc.cli.docgen import list_guarantee_tables, replace_generated
 from dsmc.histories.check import OF_OBJECTS, WORKLOADS
 from dsmc.histories.declarations import Subject, list_declarations, list_implied
 from dsmc.histories.formats.reading import FORMATS

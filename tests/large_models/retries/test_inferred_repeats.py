@@ -7,7 +7,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker import api
 from dsmc.checker.api import check, program_of
 from dsmc.checker.explanations.smaller import trials
-from dsmc.checker.explanations.smaller.dimensions import list_dimensions
+from dsmc.checker.explanations.smaller.order import list_dimensions
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.engine.stop import Cause
 from dsmc.frontend.repetition import list_resent_kinds

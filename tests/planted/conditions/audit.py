@@ -75,11 +75,11 @@ FAULTS = {
     ),
     "audit: no run has a cycle": Fault(
         f"{_REDUCTIONS}test_a_wrong_proof_of_termination_is_found",
-        Skip("checker.audit.endings", "_check_acyclic", "None"),
+        Skip("checker.audit.reductions", "_check_acyclic", "None"),
     ),
     "audit: a restatement keeps violations": Fault(
         f"{_REDUCTIONS}test_a_wrong_restatement_is_found",
-        Skip("checker.audit.endings", "EndingFollower._list_violated_formulas", "set()"),
+        Skip("checker.audit.reductions", "EndingFollower._list_violated_formulas", "set()"),
     ),
     "audit: a cover decides the same": Fault(
         f"{_CHECKS}test_a_lost_verdict[saturation-invariant]",
@@ -90,15 +90,15 @@ FAULTS = {
     ),
     "audit: a permutation keeps verdicts": Fault(
         f"{_CHECKS}test_an_asymmetry[invariant]",
-        Skip("checker.audit.permuting", "_check_verdicts", "None"),
+        Skip("checker.audit.reductions", "_check_verdicts", "None"),
     ),
     "audit: a permutation keeps conditions": Fault(
         f"{_CHECKS}test_an_asymmetry[formula]",
-        Skip("checker.audit.permuting", "Permuter._check_conditions", "None"),
+        Skip("checker.audit.reductions", "Permuter._check_conditions", "None"),
     ),
     "audit: a permutation commutes with steps": Fault(
         f"{_CHECKS}test_an_asymmetry[step]",
-        Skip("checker.audit.permuting", "Permuter._check_successors", "None"),
+        Skip("checker.audit.reductions", "Permuter._check_successors", "None"),
     ),
     "audit: no key lies on a cycle": Fault(
         _TABLES, Skip("checker.audit.commuting", "Commuter._check_keys", "None")
@@ -131,7 +131,7 @@ FAULTS = {
     ),
     "audit: trials are steered": Fault(
         "checker/proofs/test_audit_of_claims.py::test_rare_premises_are_met",
-        Skip("checker.audit.steering", "steer", "None"),
+        Skip("checker.audit.claims", "steer", "None"),
     ),
     "audit: a law is true": Fault(
         f"{_AUDIT}test_a_proved_law_is_audited", Skip("checker.audit.laws", "audit_law", "None")

@@ -44,7 +44,7 @@ FAULTS = {
     ),
     "remote calls: only abandoned messages merge": Fault(
         f"{_LOOPS}a_guard_sees_every_copy_of_a_call_in_progress",
-        Skip("frontend.lower.faults.resent", "is_abandoned", "x.TRUE"),
+        Skip("frontend.lower.faults.copies", "is_abandoned", "x.TRUE"),
     ),
     "remote calls: an abandoned request may arrive again": Fault(
         f"{_LOOPS}resending_at_any_time_hides_no_violation[invariant]",
@@ -52,7 +52,7 @@ FAULTS = {
     ),
     "remote calls: a resent request is no work": Fault(
         f"{_LOOPS}resending_at_any_time_hides_no_violation[at rest]",
-        Edit("frontend.lower.faults.resent", "elif has_duplicate:", "elif False:"),
+        Edit("frontend.lower.faults.copies", "elif has_duplicate:", "elif False:"),
     ),
     "remote calls: a run with resent requests does not count": Fault(
         f"{_LOOPS}an_abandoned_request_arrives_before_the_run_is_at_rest",

@@ -5,7 +5,7 @@ from __future__ import annotations
 from tests.planted.edits import Edit, Fault
 
 _TESTS = "faults/time/test_stopped_clocks.py::test_"
-_READS = "checker.review.hazards.clock_reads"
+_READS = "checker.review.hazards.clocks"
 _CLOCKS = "checker.review.hazards.clocks"
 
 

@@ -9,8 +9,8 @@ _UNITS = "symbolic/test_escapes.py::"
 _STAYS_TRUE = f"{_UNITS}test_a_condition_that_must_stay_true"
 _BACKWARD = "search.symbolic.escapes.backward"
 _EDGES = "search.symbolic.escapes.edges"
-_RANKS = "search.symbolic.escapes.ranks"
-_SETTLED = "search.symbolic.escapes.settled"
+_RANKS = "search.symbolic.escapes.solving"
+_SETTLED = "search.symbolic.escapes.solving"
 _GRAPHS = "checker.strategies.stuck.region_graphs"
 
 FAULTS = {
@@ -40,7 +40,7 @@ FAULTS = {
     ),
     "escapes: hidden unknowns cover only their own values": Fault(
         f"{_ALONE}[odd amounts are refused]",
-        Edit("search.symbolic.escapes.sets", "return not has_rest(", "return True or has_rest("),
+        Edit("search.symbolic.escapes.edges", "return not has_rest(", "return True or has_rest("),
     ),
     "escapes: a rank really falls": Fault(
         f"{_ALONE}[a payment of nothing]", Edit(_RANKS, "AT_MOST, -1)", "AT_MOST, 0)")

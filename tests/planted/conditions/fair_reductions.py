@@ -5,8 +5,8 @@ from __future__ import annotations
 from tests.planted.edits import Edit, Fault, Skip
 
 _DYING = "reduce.dying"
-_FOCUS = "reduce.subsystems.focus"
-_TEMPORAL = "reduce.subsystems.temporal"
+_FOCUS = "reduce.subsystems"
+_TEMPORAL = "reduce.subsystems"
 
 _MESSAGES = "reduce/messages/test_dead_messages.py::test_"
 _SUBSYSTEMS = "reduce/liveness/test_temporal_subsystems.py::test_"

@@ -200,18 +200,18 @@ FAULTS = {
     ),
     "dead values: an update cannot fail": Fault(
         f"{_NEEDED}test_dead_values[failing update]",
-        Edit("reduce.paths", "total(statement.value, self._functions)", "True"),
+        Edit("reduce.dead", "total(statement.value, self._functions)", "True"),
     ),
     "dead values: an excused read cannot fail": Fault(
         f"{_NEEDED}test_dead_values[failing test]",
-        Edit("reduce.paths", "take_total(tests, self._functions)", "tests"),
+        Edit("reduce.dead", "take_total(tests, self._functions)", "tests"),
     ),
     "dead values: a write covers the variable": Fault(
-        f"{_NEEDED}test_dead_values[one entry]", Skip("reduce.paths", "Flow._covers_data")
+        f"{_NEEDED}test_dead_values[one entry]", Skip("reduce.dead", "Flow._covers_data")
     ),
     "dead values: a key denotes the tracked node": Fault(
         "reduce/state/test_dead_values.py::test_overwriting_the_entry_of_another_node_keeps_a_value_alive",
-        Skip("reduce.paths", "_split_by_key", "paths, set()"),
+        Skip("reduce.dead", "_split_by_key", "paths, set()"),
     ),
     "dead values: no default names a node": Fault(
         f"{_NEEDED}test_no_dead_value_is_reset_to_a_particular_node",
@@ -219,19 +219,19 @@ FAULTS = {
     ),
     "nonblocking: a step jumps away": Fault(
         f"{_BLOCKS}[loop {{ atomic {{ if done {{ done := false }} }} }}-False]",
-        Skip("reduce.control_points", "_jumps_away"),
+        Skip("reduce.nonblocking", "_jumps_away"),
     ),
     "nonblocking: a step changes a variable": Fault(
         f"{_BLOCKS}[loop {{ atomic {{ if done {{ done := false }} }} }}-False]",
-        Skip("reduce.control_points", "BlockingAnalysis._changes_variable"),
+        Skip("reduce.nonblocking", "BlockingAnalysis._changes_variable"),
     ),
     "nonblocking: a statement completes": Fault(
         f"{_BLOCKS}[atomic {{ if not done {{ require done }} }}-False]",
-        Skip("reduce.control_points", "BlockingAnalysis._completes"),
+        Skip("reduce.nonblocking", "BlockingAnalysis._completes"),
     ),
     "nonblocking: the guards cover all states": Fault(
         f"{_BLOCKS}[receive {{ Ack {{ skip }} timeout when done {{ skip }} }}-False]",
-        Skip("reduce.control_points", "BlockingAnalysis._are_exhaustive"),
+        Skip("reduce.nonblocking", "BlockingAnalysis._are_exhaustive"),
     ),
     "nonblocking: another step moves": Fault(
         f"{_BLOCKS}[loop {{ atomic {{ if done {{ done := false }} }} }}-False]",
@@ -290,7 +290,7 @@ FAULTS = {
     ),
     "quiescence: the last state suffices": Fault(
         f"{_NEEDED}test_liveness[earlier state]",
-        Edit("reduce.clauses", "f.Now(condition) if only_at_end:", "f.Now(condition):"),
+        Edit("reduce.quiescence", "f.Now(condition) if only_at_end:", "f.Now(condition):"),
     ),
     "quiescence: there is no constraint": Fault(
         f"{_NEEDED}test_only_whole_runs_are_judged_without_a_state_graph",

@@ -9,7 +9,7 @@ _VIOLATED = f"{_CONDITIONS}z3_rejects_a_violated_property"
 _WIDE = f"{_CONDITIONS}a_wide_integer_is_bounded_in_every_place"
 
 _ATOMS = "search.invariants.atoms"
-_CONFIRMATION = "search.invariants.confirmation"
+_CONFIRMATION = "search.invariants.rounds"
 _ENCODING = "search.invariants.encoding"
 _NARROWING = "search.invariants.narrowing"
 _PREPARATION = "search.invariants.preparation"

@@ -16,7 +16,7 @@ _DEAD_UNLOCK = f"{_LEFT}an_unlock_is_dead_once_no_lock_can_come"
 _LIVE_UNLOCK = f"{_LEFT}an_unlock_that_may_matter_stays"
 _USED_VALUE = f"{_LEFT}a_value_that_may_be_used_stays"
 _LIMITED = f"{_LEFT}the_other_reductions_limit_what_is_found"
-_ABSENCE = "reduce.protocol.absence"
+_ABSENCE = "reduce.protocol.leftovers"
 _LEFTOVERS = "reduce.protocol.leftovers"
 
 FAULTS = {
@@ -319,10 +319,10 @@ FAULTS = {
         Skip("reduce.protocol.tallies", "_check_disjoint", "None"),
     ),
     "unread collections: nothing reads them": Fault(
-        _UNREAD, Edit("reduce.protocol.unread", "if name in needed:", "if False:")
+        _UNREAD, Edit("reduce.protocol.transitions", "if name in needed:", "if False:")
     ),
     "unread collections: no store fails": Fault(
-        _UNREAD, Skip("reduce.protocol.unread", "_are_stores_safe")
+        _UNREAD, Skip("reduce.protocol.transitions", "_are_stores_safe")
     ),
     "combined reductions: every property is preserved": Fault(
         f"{_DIRECT}a_temporal_property_prevents_the_rewriting",

@@ -15,7 +15,7 @@ _SYMBOLIC = "backends.c.runtime.symbolic"
 FAULTS = {
     "picks in C: a requirement keeps the earlier conditions of its pick": Fault(
         "backends/generated_code/test_picks.py::test_a_filtered_pick_has_the_same_successors[two]",
-        Edit("backends.c.codegen.picks", "previous.where, statement", "statement"),
+        Edit("backends.c.codegen.steps", "previous.where, statement", "statement"),
     ),
     "symmetry in C: ties have few orders": Fault(
         f"{_HEADERS}symmetry[ties_can_be_cancelled]", Edit(f"{_MODEL}.ties", "CANCEL_POINT(c);", "")
@@ -40,7 +40,9 @@ FAULTS = {
     "symmetry in C: the elements of a set have one hash": Fault(
         f"{_FORMS}[(bool, Side)]",
         Edit(
-            "backends.c.codegen.seeing", "all(entry == first for entry in entries)", 'kind == "u64"'
+            "backends.c.codegen.canonical",
+            "all(entry == first for entry in entries)",
+            'kind == "u64"',
         ),
     ),
     "stubborn sets in C: all members are in the first word": Fault(

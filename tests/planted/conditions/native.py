@@ -18,7 +18,7 @@ _CHECKPOINTER = "search.native.checkpoint.checkpointer"
 _MANIFEST = "search.native.checkpoint.manifest"
 _MATCHING = "search.native.checkpoint.matching"
 _SYSTEMS = "search.native.checkpoint.systems"
-_COORDINATOR = "search.cluster.coordinator"
+_COORDINATOR = "search.cluster.space"
 
 
 def _ignore_identity_field(field: str) -> Fault:

@@ -10,7 +10,7 @@ FAULTS = {
     "torn writes: the hunt with one survivor proves": Fault(
         "checker/plan/test_torn_hunt.py::test_the_hunt_changes_no_verdict",
         Edit(
-            "checker.plan.variants.torn",
+            "checker.plan.variants",
             "VariantRelation.UNDER_APPROXIMATION",
             "VariantRelation.SAME_PROGRAM",
         ),

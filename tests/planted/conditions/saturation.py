@@ -5,7 +5,7 @@ from tests.planted.edits import Edit, Fault, Skip
 _REMAINS = "reduce/state/test_saturation_conditions.py::test_the_violation_remains"
 _TEST = "reduce/state/test_saturation_conditions.py::test_"
 
-_BUSY = "reduce.saturation.busy"
+_BUSY = "reduce.saturation.rewrite"
 _CHANNELS = "reduce.saturation.channels"
 _CHOICE = "reduce.saturation.choice"
 _FACTS = "reduce.saturation.facts"

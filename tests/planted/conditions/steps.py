@@ -16,14 +16,14 @@ _ORDERED_EVENTS = f"{_LOOPS}other_events_depend_on_the_order"
 
 _COMMUTE = "reduce.symmetry.commute"
 _ACCESSES = "reduce.symmetry.transactions"
-_PRIVACY = "reduce.protocol.privacy"
+_PRIVACY = "reduce.protocol.local"
 _LOCAL = "reduce.protocol.local"
 _PUNCTUAL = "reduce.protocol.punctual"
 _DETOURS = "reduce.protocol.detours"
 _QUORUMS = "reduce.protocol.transitions"
 _TABLES = "reduce.partial_order.analysis"
-_SPLITTING = "reduce.partial_order.transitions"
-_FOCUS = "reduce.subsystems.focus"
+_SPLITTING = "reduce.partial_order.analysis"
+_FOCUS = "reduce.subsystems"
 _DELAY = "reduce.delays.step"
 _STEADY = "reduce.delays.steady"
 
@@ -219,7 +219,7 @@ FAULTS = {
     ),
     "subsystems: a whole map is shared": Fault(
         f"{_NEAR_MISS}subsystems[whole map]",
-        Skip("reduce.subsystems.ownership", "Ownership._may_contain_owned", "False"),
+        Skip("reduce.subsystems", "Ownership._may_contain_owned", "False"),
     ),
     "any order: `explore while` stays defined": Fault(
         f"{_NEAR_MISS}relaxed_orders[constraint]",

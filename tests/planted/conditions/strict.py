@@ -87,7 +87,7 @@ FAULTS = {
     "strict: a model with a bug shows that the design commits": Fault(
         f"{_GOALS}a_model_with_a_bug_does_not_show_that_the_design_commits",
         Edit(
-            "checker.comparison.strict.suite",
+            "checker.comparison.strict",
             "not any(prop.misses_goal for _, prop in found)",
             "True",
         ),

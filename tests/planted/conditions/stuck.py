@@ -101,7 +101,7 @@ FAULTS = {
     ),
     "stuck: no mover changes a condition": Fault(
         f"{_SAME_WAYS_OUT}[brief success]",
-        Edit("reduce.protocol.privacy", "prop, y.AT_REST)", "prop, (*y.AT_REST, y.Temporal))"),
+        Edit("reduce.protocol.local", "prop, y.AT_REST)", "prop, (*y.AT_REST, y.Temporal))"),
     ),
     "stuck: no steps are merged under a bound": Fault(
         f"{_MERGING_TESTS}test_a_loop_at_the_bound_stays_undecided", Skip(_MERGING, "_may_merge")

@@ -19,7 +19,7 @@ _WIDENING = "search.symbolic.widening"
 _AUDIT = "search.symbolic.audit"
 _C_SPACE = "search.handles.space"
 _ORACLE = "search.handles.oracle"
-_ZONES = "search.handles.zones"
+_ZONES = "search.handles.oracle"
 _TURNS = "search.handles.turns"
 
 FAULTS = {
@@ -138,7 +138,7 @@ FAULTS = {
         f"{_TEST}the_audit_finds_a_lost_hit", Edit(_AUDIT, "if number in claims", "if False")
     ),
     "symbolic audit: C has stored every state": Fault(
-        f"{_IN_C}the_audit_finds_a_lost_state", Skip("search.handles.lookup", "Lookup._is_among")
+        f"{_IN_C}the_audit_finds_a_lost_state", Skip("search.handles.space", "Lookup._is_among")
     ),
     "handles: every question has an answer": Fault(
         f"{_IN_C}a_level_keeps_its_hits_if_subsumption_is_stopped",

@@ -14,7 +14,7 @@ _DOUBTS = "results/warnings/test_doubts.py::test_"
 _COUNTS = "language/messages/test_message_counts.py::test_"
 _REPEATS = "language/messages/test_quorum_diagnostics.py::test_"
 _RUN_COUNTS = "frontend.pitfalls.run_counts"
-_DEPENDENCES = "frontend.pitfalls.dependences"
+_DEPENDENCES = "frontend.pitfalls.isolation"
 _ISOLATION = "frontend.pitfalls.isolation"
 
 #: For each warning, the module and the function without which its example no longer gets it.

@@ -8,7 +8,7 @@ from dsmc.checker.api import check
 from dsmc.ir.system import Fairness, Temporal
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.plan import Generation, Reductions, at_once, only
-from dsmc.reduce.subsystems.focus import focus_on_one
+from dsmc.reduce.subsystems import focus_on_one
 from tests.support.common import ROOT, system_of, words
 
 ALONE = at_once(only("subsystems"))

@@ -9,7 +9,7 @@ from dsmc import Limits, Options, Reductions, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import check
-from dsmc.checker.checkpoints.request_keys import hash_reductions
+from dsmc.checker.checkpoints.checkpointing import hash_reductions
 from dsmc.checker.explanations.explosion import explain_explosion
 from dsmc.frontend.compile import compile_job
 from dsmc.ir import expr as x

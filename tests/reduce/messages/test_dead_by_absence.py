@@ -284,7 +284,7 @@ invariant forward { wall + 1 != 0 or S.1.unlocked }"""
 def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch):
     """The walks that judge the pass enumerate choices, which a symbolic search never does."""
     run_at_once(monkeypatch, SideWorkKind.REDUCTIONS)
-    monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
+    monkeypatch.setattr("dsmc.checker.plan.escalation.LEFTOVERS_STATES", 0)
     text = locking(clients=3, rest=f"{AT_REST}\n{WALL_CLOCK}")
     (job,) = load(spec(text))
     reductions = replace(MESSAGES, after=0, sorting=1e-9)
@@ -296,7 +296,7 @@ def test_a_choice_that_is_too_wide_for_the_sample_is_no_error(spec, monkeypatch)
 @pytest.mark.parametrize("sorting", [0.0, 1e-9], ids=["at once", "in a pause"])
 def test_a_discarded_message_is_not_reported_as_declined(spec, monkeypatch, sorting):
     run_at_once(monkeypatch, SideWorkKind.REDUCTIONS)
-    monkeypatch.setattr("dsmc.checker.plan.analyses.LEFTOVERS_STATES", 0)
+    monkeypatch.setattr("dsmc.checker.plan.escalation.LEFTOVERS_STATES", 0)
     (job,) = load(spec(locking(clients=3, rest=AT_REST)))
     reductions = replace(MESSAGES, after=0, sorting=sorting)
     options = Options(threads=1, hunt=False, minimise=False, reductions=reductions)

@@ -12,7 +12,7 @@ from dsmc.reduce.protocol.network import Network
 from dsmc.reduce.protocol.quorums import may_be_collection
 from dsmc.reduce.protocol.rewrite import Rewriter
 from dsmc.reduce.protocol.tallies import find_tallies
-from dsmc.reduce.protocol.unread import drop_unread_collections
+from dsmc.reduce.protocol.transitions import drop_unread_collections
 from dsmc.smt.abstraction import Prover
 from tests.support.altered import (
     add_property,

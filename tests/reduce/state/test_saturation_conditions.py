@@ -11,7 +11,6 @@ from dsmc.ir.channels import (
     Sweep,
 )
 from dsmc.ir.ops import Op
-from dsmc.reduce.saturation.busy import _always_consumes, express_busy
 from dsmc.reduce.saturation.channels import (
     build_set_send,
     build_set_sweep,
@@ -21,7 +20,7 @@ from dsmc.reduce.saturation.channels import (
 from dsmc.reduce.saturation.choice import list_unobserved
 from dsmc.reduce.saturation.facts import Facts
 from dsmc.reduce.saturation.members import split_sets
-from dsmc.reduce.saturation.rewrite import _Saturator
+from dsmc.reduce.saturation.rewrite import _always_consumes, _Saturator, express_busy
 from dsmc.reduce.saturation.silent import find_silent
 from tests.support.common import system_of
 from tests.support.monitors import find_decided

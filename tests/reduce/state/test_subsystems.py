@@ -7,7 +7,7 @@ from dsmc.base.frozen import replace
 from dsmc.checker.api import check
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions, at_once, only
-from dsmc.reduce.subsystems.focus import focus_on_one
+from dsmc.reduce.subsystems import focus_on_one
 from tests.support.common import system_of, words
 
 pytestmark = pytest.mark.quick

@@ -13,8 +13,7 @@ from dsmc.engine.outcome import Limits, SearchConfig
 from dsmc.ir.system import APART
 from dsmc.reduce.declined import collect_declined
 from dsmc.reduce.interface import Goal, list_names
-from dsmc.reduce.partial_order.analysis import find_stubborn_sets
-from dsmc.reduce.partial_order.transitions import split_actions
+from dsmc.reduce.partial_order.analysis import find_stubborn_sets, split_actions
 from dsmc.reduce.plan import NO_REDUCTIONS, at_once, only
 from dsmc.smt.workspace import new_workspace
 from tests.support import random_systems

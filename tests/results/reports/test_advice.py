@@ -5,8 +5,7 @@ import re
 import pytest
 
 from dsmc.checker.api import compile_job, load
-from dsmc.checker.explanations.advice.durations import advise_on_durations
-from dsmc.checker.explanations.advice.next_steps import advise_on_symmetry
+from dsmc.checker.explanations.advice.next_steps import advise_on_durations, advise_on_symmetry
 from dsmc.reduce.symmetry.detect import explain_asymmetry
 from tests.support.common import words
 from tests.support.specs import SERVICE

@@ -7,7 +7,7 @@ import pytest
 from dsmc import Limits, Options, Reductions, load
 from dsmc.checker.api import check
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.explanations.kinds import collect, faults
+from dsmc.checker.explanations.kinds import collect
 from dsmc.reduce.plan import at_once
 from dsmc.reports.basis import get_basis
 from dsmc.reports.commands.check import build_check_document, report_text
@@ -179,7 +179,7 @@ def test_a_further_kind_may_also_occur_without_its_fault(run):
 
 
 def test_an_incomplete_search_calls_no_fault_needed(run, monkeypatch):
-    monkeypatch.setattr(faults, "_WORK", 0.001)
+    monkeypatch.setattr(collect, "_WORK", 0.001)
     monkeypatch.setattr(collect, "_WORK", 0.2)
     text = TWO_FAULTS.replace("role Client {", RETRY.replace("9", "9_000_000"))
     _, second = run(text, hunt=False).result("p").counterexamples

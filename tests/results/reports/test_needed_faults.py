@@ -11,9 +11,9 @@ import pytest
 from click.testing import CliRunner
 
 from dsmc.base.frozen import replace
+from dsmc.checker import nested
 from dsmc.checker.api import Options, Report, check, load
 from dsmc.checker.cache.store import Cache, Store
-from dsmc.checker.nested import purposes
 from dsmc.checker.strategies import explicit as checking
 from dsmc.cli import main
 from dsmc.engine.outcome import Verdict
@@ -221,7 +221,7 @@ def test_each_line_is_left_out(spec: Write) -> None:
 
 
 def test_what_took_too_long_is_not_known(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(purposes, "FAULT_STATES", 2)
+    monkeypatch.setattr(nested, "FAULT_STATES", 2)
     (need,) = trace_of(FORGETFUL, "agreement", RESTARTS).needs
     assert need.verdict == Verdict.UNKNOWN.value
     assert "it is unknown whether agreement holds without restarts" in need.text

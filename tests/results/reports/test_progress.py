@@ -18,7 +18,7 @@ from dsmc.checker.review import warnings
 from dsmc.checker.run import runner
 from dsmc.checker.run.searching import Searcher
 from dsmc.cli.process import progress
-from dsmc.cli.process.progress_line import join_fields, list_figures
+from dsmc.cli.process.progress import join_fields, list_figures
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop, time_limit
 from dsmc.reports.commands.check import report_text

@@ -7,7 +7,7 @@ import pytest
 from dsmc import Limits, Options, check, load
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
-from dsmc.checker.details.configuration import Configuration
+from dsmc.checker.details import Configuration
 from dsmc.checker.options import Explosion
 from dsmc.checker.run.runner import Runner
 from dsmc.engine.stop import CUT_OFF, GROWS

@@ -20,7 +20,7 @@ quiescent paid { Till.cash == 1 }
 MODEL = "model m { expect all hold }"
 WARNINGS = "dsmc.checker.review.warnings._generate"
 EXCUSES = "dsmc.checker.readings.stuck.decide_stuck_states"
-DEAD_CODE = "dsmc.checker.comparison.strict.suite.SuiteReview._search"
+DEAD_CODE = "dsmc.checker.comparison.strict.SuiteReview._search"
 
 
 @pytest.fixture

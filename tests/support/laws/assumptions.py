@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dsmc import Mistakes
 from dsmc.checker.api import compile_job
-from dsmc.checker.details.configuration import evaluate_configuration
+from dsmc.checker.details import evaluate_configuration
 from dsmc.checker.ledger import is_witness
 from dsmc.frontend.syntax import ast
 from dsmc.ir.system import Invariant, Reachable

@@ -8,7 +8,7 @@ from contextlib import suppress
 from unittest import mock
 
 from dsmc import Mistakes
-from dsmc.analyses.mutation.sites import list_mutations
+from dsmc.analyses.mutation import list_mutations
 from dsmc.frontend.compile import program_of
 from dsmc.frontend.readings import find_all_readings
 from dsmc.frontend.syntax import ast
@@ -181,7 +181,7 @@ def _draw_mutations(subject, rng):
 
 
 def _restrict_mutations(drawn):
-    return mock.patch("dsmc.analyses.mutation.run.list_mutations", return_value=drawn)
+    return mock.patch("dsmc.analyses.mutation.list_mutations", return_value=drawn)
 
 
 def _is_decided(subject):

@@ -10,7 +10,7 @@ import dataclasses
 from dsmc import Reductions
 from dsmc.base.frozen import replace
 from dsmc.checker.api import compile_job
-from dsmc.checker.details.kinds import Kind, classify_write
+from dsmc.checker.details import Kind, classify_write
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
 from dsmc.reduce.plan import at_once

@@ -10,7 +10,7 @@ from __future__ import annotations
 import functools
 import re
 
-from dsmc.checker.explanations.smaller.dimensions import list_dimensions
+from dsmc.checker.explanations.smaller.order import list_dimensions
 from tests.support.fuzz.trial import prepare_process
 from tests.support.laws import corpus
 from tests.support.laws.faults import join_lines, list_lines

@@ -7,15 +7,14 @@ from unittest import mock
 
 from dsmc import Reductions
 from dsmc.analyses.views import state_machine
-from dsmc.analyses.views.projection import select_variables
+from dsmc.analyses.views.state_machine import select_variables
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import replace
 from dsmc.checker.api import program_of
 from dsmc.checker.coverage.faults import instrument_faults
 from dsmc.checker.coverage.instrument import instrument_points
 from dsmc.checker.coverage.points import marked
-from dsmc.checker.nested import CheckContext, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
 from dsmc.checker.review.covering import find_uncovered
 from dsmc.checker.run.runner import Runner
 from dsmc.checker.strategies.instrumented import Instrumentation

@@ -26,7 +26,7 @@ from dsmc.search.goal import Goal
 from dsmc.search.handles.approximate import ApproximateSpace
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.loop import explore
-from dsmc.search.symbolic import loops
+from dsmc.search.symbolic import widening
 from dsmc.search.symbolic.space import SymbolicSpace
 from dsmc.smt.linear.constraints import Linear, constrain
 from dsmc.traces.runs.steps import ReplayError
@@ -64,7 +64,7 @@ def compare_engines(
     reference = _Reference(system, max_states, uses_symmetry=uses_symmetry)
     machine, goal, group = reference.machine, reference.goal, reference.group
     space = SymbolicSpace(machine, goal, group, time.perf_counter(), narrow, eager=eager)
-    at_once = patch.multiple(loops, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
+    at_once = patch.multiple(widening, WIDENING_EFFORT=-1, WIDENING_ROUNDS=2)
     with at_once if widens else nullcontext():
         found = reference.explore(space)
     has_more = reference.has_error or space.is_widened

@@ -7,7 +7,7 @@ from dsmc.base.frozen import replace
 from dsmc.base.work import add_work
 from dsmc.checker.api import Options, check
 from dsmc.traces.explanation import certainty
-from dsmc.traces.minimal.budget import SOLVING, Budget, Spent
+from dsmc.traces.minimal import SOLVING, Budget, Spent
 from dsmc.traces.record import findings
 from dsmc.traces.wording.causes import state_causes
 from tests.support.explanations import list_differences

@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from dsmc.ir import evaluate
-from dsmc.traces.page.names import name_shared_budget
+from dsmc.traces.page.trace_view import name_shared_budget
 from dsmc.traces.wrapping import LONGEST_LINE
 from tests.support.explanations import draw, explain, list_differences
 

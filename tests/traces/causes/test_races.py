@@ -10,7 +10,7 @@ from dsmc.checker.api import Options, check
 from dsmc.ir import types as t
 from dsmc.ir.types import rank
 from dsmc.traces.explanation import races
-from dsmc.traces.explanation.moves import MovedStep
+from dsmc.traces.explanation.races import MovedStep
 from dsmc.traces.record.accesses import Location
 from dsmc.traces.record.findings import Race
 from dsmc.traces.record.locations import describe_value

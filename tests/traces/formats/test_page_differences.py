@@ -2,8 +2,7 @@
 
 import pytest
 
-from dsmc.traces.page.differences import Element, find_difference
-from dsmc.traces.page.trace_view import view_trace
+from dsmc.traces.page.trace_view import Element, find_difference, view_trace
 from tests.support.pictures.svg import trace_of
 
 MARKS = {"kept": "{}", "removed": "<-{}>", "added": "<+{}>"}

@@ -7,7 +7,7 @@ import pytest
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Options, check, load
 from dsmc.ir import types as t
-from dsmc.traces.minimal import budget
+from dsmc.traces import minimal
 from dsmc.traces.record.data import Change
 from dsmc.traces.record.phrases import Phrase, StepRef
 from dsmc.traces.record.terms import Shown
@@ -70,7 +70,7 @@ def test_bookkeeping_is_folded_and_the_missing_write_is_drawn(explain):
 
 
 def test_nothing_is_highlighted_without_its_replay(explain, monkeypatch):
-    monkeypatch.setattr(budget, "STEPS", 0)
+    monkeypatch.setattr(minimal, "STEPS", 0)
     trace = explain(LATE_WRITE, "linearizable")
     assert trace.missed == trace.chain == trace.culprits == ()
 

@@ -11,8 +11,7 @@ from dsmc.engine.outcome import Run
 from dsmc.traces import replay
 from dsmc.traces.formats import FORMATS
 from dsmc.traces.lifting.expand import Expansion
-from dsmc.traces.minimal import minimal
-from dsmc.traces.minimal.budget import Budget
+from dsmc.traces.minimal import Budget, minimal
 from dsmc.traces.record import findings, stretches
 from dsmc.traces.record.accesses import Tracer
 from dsmc.traces.runs import ticks

@@ -17,9 +17,8 @@ from dsmc.frontend.project import Job
 from dsmc.ir import system as y
 from dsmc.ir.system import System
 from dsmc.search.temporal.api import check_temporal_in_python
-from dsmc.traces.minimal import budget, minimal
-from dsmc.traces.minimal.acts import act_of
-from dsmc.traces.minimal.order import rank, switches
+from dsmc.traces import minimal as budget
+from dsmc.traces.minimal import act_of, minimal, rank, switches
 from dsmc.traces.record.faulty import fault_in
 from dsmc.traces.runs.steps import steps_of
 from tests.support import lassos, random_systems

@@ -13,8 +13,7 @@ from dsmc.checker.api import check, compile_job
 from dsmc.checker.cache.last import retrace
 from dsmc.ir.types import Role
 from dsmc.traces.runs.validate import validate
-from dsmc.traces.scaling import scale_up
-from dsmc.traces.scaling.groups import list_groupings
+from dsmc.traces.scaling import list_groupings, scale_up
 from tests.support.laws.scaling import add_node
 from tests.support.laws.subject import Spec, open_subject
 

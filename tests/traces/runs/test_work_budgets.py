@@ -6,8 +6,7 @@ from dsmc import Options, load
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import check
 from dsmc.traces import minimal
-from dsmc.traces.minimal.budget import LOOKED, Budget, Spent
-from dsmc.traces.minimal.values import list_smaller_values
+from dsmc.traces.minimal import LOOKED, Budget, Spent, list_smaller_values
 from dsmc.traces.record.findings import Reversal
 from dsmc.traces.record.following import Follower
 from tests.support.common import system_of

@@ -17,16 +17,12 @@ from dsmc.checker.checkpoints.corrections.detectors import (
     affected_components,
     affected_faults,
     affected_guarantees,
-    first_tests,
     lost_paths,
-    missed_steps,
     overflows,
-    plain_actions,
     spellings,
-    unseen_events,
 )
-from dsmc.checker.checkpoints.corrections.detectors.failed_calls import may_miscount_calls
-from dsmc.checker.checkpoints.corrections.detectors.slow_timeouts import (
+from dsmc.checker.checkpoints.corrections.detectors.affected_code import may_miscount_calls
+from dsmc.checker.checkpoints.corrections.detectors.affected_components import (
     may_have_extra_timeouts,
     may_lack_timeouts,
 )
@@ -361,39 +357,39 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "late-access",
         "isolation was not checked at an access of a transaction that already counted as committed",
-        unseen_events.may_access_late,
+        affected_guarantees.may_access_late,
         is_in_system=False,
     ),
     Correction(
         "nested-option",
         "a history took `none` and `some(none)` in a collection for equal",
-        unseen_events.observes_nested_options,
+        affected_guarantees.observes_nested_options,
         is_in_system=False,
     ),
     Correction(
         "deferred-cause",
         "a `send` could overtake a delivery that waited for the commit of its transaction",
-        unseen_events.may_defer_cause,
+        affected_guarantees.may_defer_cause,
     ),
     Correction(
         "top-level-client",
         "`available` and `convergent` did not tell top-level code from the nodes of a history",
-        unseen_events.has_top_level_events,
+        affected_guarantees.has_top_level_events,
     ),
     Correction(
         "overlapped-request",
         "a second request could hide the first from `available` once another guarantee was violated",
-        unseen_events.tracks_overlaps,
+        affected_guarantees.tracks_overlaps,
     ),
     Correction(
         "top-level-member",
         "top-level code did not have to deliver a broadcast, or to show a replica's value",
-        unseen_events.has_top_level_member,
+        affected_guarantees.has_top_level_member,
     ),
     Correction(
         "mirrored-rows",
         "a mirror could recover from some rows, and catch up in others",
-        unseen_events.recovers_different_rows,
+        affected_guarantees.recovers_different_rows,
     ),
     Correction(
         "untimed-pl-ss",
@@ -432,38 +428,38 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "postponed-corruption",
         "`corrupt` struck a duplicate only at the head of a FIFO queue, although its time could matter",
-        missed_steps.may_postpone_corruption,
+        affected_code.may_postpone_corruption,
         is_in_system=False,  # it may show only in the variant that merges growing messages
     ),
     Correction(
         "cancelled-flips",
         "`convergent` and `available` could overlook two events in one step",
-        missed_steps.may_cancel_flips,
+        affected_code.may_cancel_flips,
     ),
     Correction(
         "quorum-cycles",
         "quorum handlers for synchronous messages could stop time unnoticed",
-        missed_steps.may_cycle_quorums,
+        affected_code.may_cycle_quorums,
     ),
     Correction(
         "clocks-apart",
         "drifting clocks that start at different times could stop each other",
-        missed_steps.has_clocks_apart,
+        affected_code.has_clocks_apart,
     ),
     Correction(
         "common-tick",
         "the fault `drift` removed runs, such as those in which all clocks tick at once",
-        missed_steps.may_lack_declared_ticks,
+        affected_code.may_lack_declared_ticks,
     ),
     Correction(
         "server-by-timer",
         "`partition servers` let a client reach both sides although a timer could change its server",
-        missed_steps.may_change_server_unassigned,
+        affected_code.may_change_server_unassigned,
     ),
     Correction(
         "hidden-timer",
         "a `shared` step that waits for a hidden timer did not run while its nodes were down",
-        missed_steps.waits_for_hidden_timer,
+        affected_code.waits_for_hidden_timer,
     ),
     Correction(
         "held-up-handler",
@@ -532,7 +528,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "first-test",
         "at the start of a branch, an evident condition took no step, and a constant `match` took one",
-        first_tests.may_miscount_first_test,
+        affected_code.may_miscount_first_test,
     ),
     Correction(
         "timeout-without-circle",
@@ -583,12 +579,12 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "opening-match",
         "a `match` on the node or the thread's number took a step at the start of a process",
-        first_tests.begins_in_arm,
+        affected_code.begins_in_arm,
     ),
     Correction(
         "quantified-match",
         "a `match` on the node or the thread's number took a step if its value had a quantifier",
-        first_tests.matches_quantifier,
+        affected_code.matches_quantifier,
     ),
     Correction(
         "reordered-broadcast",
@@ -604,7 +600,7 @@ CORRECTIONS: tuple[Correction, ...] = (
     Correction(
         "plain-action-as-work",
         "a plain top-level `action` counted as work",
-        plain_actions.may_rest_earlier,
+        affected_code.may_rest_earlier,
         is_in_system=False,
     ),
     Correction(

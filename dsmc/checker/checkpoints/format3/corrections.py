@@ -8,15 +8,98 @@ computes, and a result does not show its reduced system.
 from __future__ import annotations
 
 import enum
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 
+from dsmc.backends.codec import width
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.frozen import Frozen
 from dsmc.checker.cache.key import write_out
-from dsmc.checker.checkpoints.format3 import detectors
+from dsmc.histories.declarations import Subject, list_parts
+from dsmc.ir import stmt as s
 from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.faults import STOPPING
 from dsmc.ir.names import numbered
+from dsmc.reduce.monitors.rewrite import has_restarting_client
 from dsmc.reduce.plan import Generation
 from dsmc.reduce.protocol.passes import PROTOCOL
+
+# ---------------------------------------------------------------- detectors
+# Tests whether an error of a release with format 3 may affect a system.
+
+#: The anomalies that depend on which version a transaction read.
+_OF_VERSIONS_READ = (
+    "non_repeatable_read",
+    "lost_update",
+    "read_skew",
+    "write_skew",
+    "long_fork",
+    "phantom",
+)
+
+
+def may_fill_word(system: y.System) -> bool:
+    """Return whether a state may have 64 adjacent bits."""
+    types = [variable.type for variable in system.variables]
+    return not all(map(t.fixed, types)) or sum(map(width, types)) >= 64
+
+
+def has_crashes(system: y.System) -> bool:
+    """Return whether a fault stops nodes."""
+    return any(action.origin.fault in STOPPING for action in system.actions)
+
+
+def _list_statements(system: y.System) -> Iterator[s.Statement]:
+    return (st for action in system.actions for st in s.walk(action.body))
+
+
+def has_irregular_step(system: y.System) -> bool:
+    """Return whether a system has a `while`, an `assert` or a `reachable … by action`."""
+    has_loop = any(isinstance(statement, s.While) for statement in _list_statements(system))
+    return has_loop or any(isinstance(p, y.Assertion | y.Fires) for p in system.properties)
+
+
+def has_restarted_session(system: y.System) -> bool:
+    """Return whether a client may restart in a history whose guarantee has sessions."""
+    has_sessions = any(one.promise.guarantee != "linearizable" for one in system.observers)
+    return has_sessions and has_restarting_client(system)
+
+
+def _has_temporal(system: y.System) -> bool:
+    return any(isinstance(prop, y.Temporal) for prop in system.properties)
+
+
+def observes(*guarantees: str) -> Callable[[y.System], bool]:
+    """Return a test for an observer of one of these guarantees."""
+    return lambda system: any(one.promise.guarantee in guarantees for one in system.observers)
+
+
+def observes_versions_read(system: y.System) -> bool:
+    """Return whether an observer looks for an anomaly that depends on which version was read."""
+    observed = (one for one in system.observers if one.history.object == "transactions")
+    parts = (list_parts(Subject.TRANSACTIONS, one.promise.guarantee)[0] for one in observed)
+    return any(part.name in _OF_VERSIONS_READ for part in parts)
+
+
+def observes_non_triviality(system: y.System) -> bool:
+    """Return whether an observer of commits checks that every abort has a reason."""
+    promises = (one.promise for one in system.observers if one.history.object == "commit")
+    parts = (part for p in promises for part in list_parts(Subject.COMMIT, p.guarantee, p.words))
+    return any(part.variant == "ac3" for part in parts)
+
+
+def uses_library(*files: str) -> Callable[[y.System], bool]:
+    """Return a test for code from one of these files of the standard library."""
+    names = {f"prelude/std/{file}.dsm" for file in files}
+    return lambda system: any(st.span.source.name in names for st in _list_statements(system))
+
+
+def has_liveness_after_start_error(system: y.System) -> bool:
+    """Return whether a system with a temporal property has a range error in an initial state."""
+    return _has_temporal(system) and PythonMachine(system).start_error is not None
+
+
+# ---------------------------------------------------------------- corrections
 
 _FIRST = Generation.RELEASE_246D402C
 _SECOND = Generation.RELEASE_CF67BFBE
@@ -55,7 +138,7 @@ _CORRECTIONS = (
         _FIRST,
         Scope.SEARCH,
         "the C engine could miss states with 64 adjacent ones",
-        detectors.may_fill_word,
+        may_fill_word,
     ),
     Correction(
         _FIRST,
@@ -80,14 +163,14 @@ _CORRECTIONS = (
         _FIRST,
         Scope.SEARCH,
         "reductions mishandled `while`, `assert` and `reachable … by action`",
-        detectors.has_irregular_step,
+        has_irregular_step,
         ("slices", "safe_states", "subsystems", "partial_order", "any_order"),
     ),
     Correction(
         _FIRST,
         Scope.SEARCH,
         "a value was reset although the postponement of a crash read it",
-        lambda system: system.channels and detectors.has_crashes(system),
+        lambda system: system.channels and has_crashes(system),
     ),
     Correction(
         _SECOND,
@@ -106,13 +189,13 @@ _CORRECTIONS = (
         _SECOND,
         Scope.OBSERVER,
         "a client that restarted between operations kept its session",
-        detectors.has_restarted_session,
+        has_restarted_session,
     ),
     Correction(
         _SECOND,
         Scope.SEARCH,
         "liveness ignored the initial states that a range error removed",
-        detectors.has_liveness_after_start_error,
+        has_liveness_after_start_error,
     ),
     Correction(
         _SECOND,
@@ -124,13 +207,13 @@ _CORRECTIONS = (
         _FIRST,
         Scope.LIBRARY,
         "broadcasts and `Retry` mishandled processes and restarts",
-        detectors.uses_library("broadcast", "retry"),
+        uses_library("broadcast", "retry"),
     ),
     Correction(
         _SECOND,
         Scope.LIBRARY,
         "`Database` locked and aborted otherwise than PostgreSQL",
-        detectors.uses_library("database"),
+        uses_library("database"),
     ),
     Correction(
         _THIRD,
@@ -142,43 +225,43 @@ _CORRECTIONS = (
         _THIRD,
         Scope.FALSE_VIOLATION,
         "a read that returned to a replaced value could be blamed on the order of writes",
-        detectors.observes("monotonic_writes", "writes_follow_reads"),
+        observes("monotonic_writes", "writes_follow_reads"),
     ),
     Correction(
         _THIRD,
         Scope.FALSE_VIOLATION,
         "`monotonic_writes` and `writes_follow_reads` were unknown for several keys",
-        detectors.observes("monotonic_writes", "writes_follow_reads"),
+        observes("monotonic_writes", "writes_follow_reads"),
     ),
     Correction(
         _THIRD,
         Scope.FALSE_VIOLATION,
         "`total_order` took a repeated delivery for another order",
-        detectors.observes("total_order"),
+        observes("total_order"),
     ),
     Correction(
         _THIRD,
         Scope.FALSE_VIOLATION,
         "`causal_order` could count a message as its own cause",
-        detectors.observes("causal_order"),
+        observes("causal_order"),
     ),
     Correction(
         _THIRD,
         Scope.FALSE_VIOLATION,
         "`atomic_commit` could ignore the no vote of a non-member",
-        detectors.observes_non_triviality,
+        observes_non_triviality,
     ),
     Correction(
         _THIRD,
         Scope.OBSERVER,
         "a dirty read could hide an isolation anomaly",
-        detectors.observes_versions_read,
+        observes_versions_read,
     ),
     Correction(
         _THIRD,
         Scope.OBSERVER,
         "`monotonic_reads` ignored the order in which a session wrote",
-        detectors.observes("monotonic_reads"),
+        observes("monotonic_reads"),
     ),
 )
 

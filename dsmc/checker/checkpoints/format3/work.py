@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import functools
+import json
 import re
 from collections.abc import Collection, Iterator, Mapping
+from importlib import resources
 from pathlib import Path
 
 from dsmc.backends.c.codegen.generate import generate
-from dsmc.checker.checkpoints.format3.actions import restore_kinds
+from dsmc.backends.c.headers import read_header
+from dsmc.base.frozen import replace
 from dsmc.checker.checkpoints.format3.corrections import Scope, list_corrections
 from dsmc.checker.checkpoints.format3.results import (
     describe_as_released,
@@ -16,7 +19,6 @@ from dsmc.checker.checkpoints.format3.results import (
     upgrade_entry,
     write_as,
 )
-from dsmc.checker.checkpoints.format3.states import has_states_of
 from dsmc.checker.checkpoints.format3.writers import WRITERS
 from dsmc.checker.checkpoints.journal import Summary, summarise_entry
 from dsmc.checker.plan.query import Query
@@ -25,7 +27,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.interface import Reduced
 from dsmc.reduce.plan import Generation
 from dsmc.search.native.checkpoint.folder import Folder
-from dsmc.search.native.checkpoint.identity import hash_text
+from dsmc.search.native.checkpoint.identity import ENCODING, hash_text
 from dsmc.search.native.checkpoint.manifest import JsonObject, Manifest
 from dsmc.search.native.checkpoint.matching import Searched
 
@@ -160,3 +162,134 @@ def find_generation(manifest: Manifest) -> Generation:
     if number := manifest.identity.get("generation"):
         return Generation.read(int(number))
     return WRITERS.get(manifest.identity.get("writer", ""), Generation.RELEASE_CF67BFBE)
+
+
+# ---------------------------------------------------------------- actions
+# Format 3 identifies a system in which a plain top-level `action` is work, as it was for those releases.
+
+
+def restore_kinds(system: y.System) -> y.System:
+    """Return the system with such actions as work, and therefore among the first.
+
+    That changes no state, and no verdict but those at rest. A system with one of those is returned as it is.
+    """
+    if any(isinstance(prop, y.Quiescent) for prop in system.properties):
+        return system
+
+    restored = []
+    others = []
+    for action in system.actions:
+        origin = action.origin
+        if origin.kind is y.Kind.REQUEST and not origin.role:
+            restored.append(replace(action, origin=replace(origin, kind=y.Kind.ACTION)))
+        else:
+            others.append(action)
+    return replace(system, actions=(*restored, *others)) if restored else system
+
+
+# ---------------------------------------------------------------- states
+# Recognises saved states by the hash of the generated C, which is all that format 3 says of them.
+#
+# Each hash that is tried is that of the present code, so it matches no other system. If the generator
+# changes, none matches, and the search starts again. So `generate` omits its later optimisations if it is
+# asked for the code `for_format3`.
+#
+# The code contains headers of the runtime. They are hashed with the text that those versions had, which is
+# in `hashed_headers.json`. So they may be reworded, but a change of their results needs a correction.
+
+#: The hashes of the runtimes that compressed states as the encoding `1 little` does.
+_ENCODINGS = (
+    "3227fa95efa21915260452def0d8c4dc54399db4f5a638a2cda3c9a9d865773a",
+    "0c8778e3ddde80a5198f3f089b099c429b5b134c1baa567f29c8b3c91eabd842",
+)
+#: A `shortcut` changes no result, and the `ranking` only chooses other canonical forms. Where a
+#: `reset` could change a result, the correction `failed-calls` discards the saved work.
+_UNHASHED = r"(?ms)^\t*/\*begin (shortcut|ranking)\*/$.*?^\t*/\*end \1\*/$|^[^\n]* /\*reset\*/\n"
+_ONES = (1 << 64) - 1
+
+
+def has_states_of(
+    folder: Folder, manifest: Manifest, code: str, observers: Collection[str]
+) -> bool:
+    """Return whether a checkpoint holds the states of some C, with one of the hashes of `observers`."""
+    identity = manifest.identity
+    if ENCODING != "1 little" or identity.get("encoding") not in _ENCODINGS:
+        return False
+    code = re.sub(_UNHASHED, "", _restore_headers(code))
+    code = code.replace("(address)", "(unsigned long)")  # the same type where those versions ran
+    code = code.replace("c->settings->keeps_self_loops", "c->self_loops")
+
+    def matches(header: str) -> bool:
+        hashes = (_hash_code(header + code + observer) for observer in observers)
+        return identity.get("model", "") in hashes
+
+    if matches(""):
+        return True
+    return any(map(matches, FORMER_HEADERS)) and not _has_word_of_ones(folder, manifest)
+
+
+def _restore_headers(code: str) -> str:
+    """Return generated C without `model.h`, and with the former text of its other headers."""
+    code = code.removeprefix(read_header("model/model.h"))
+    former = (resources.files(__package__) / "hashed_headers.json").read_text("utf-8")
+    for name, lines in json.loads(former).items():
+        code = code.replace(read_header(name), "\n".join(lines))
+    return code
+
+
+def _has_word_of_ones(folder: Folder, manifest: Manifest) -> bool:
+    """Return whether a saved state or node is a word of all ones.
+
+    Release 246d402c confused it with zero when a table grew, so that checkpoint may lack states.
+    """
+    # The search for bytes is only a fast filter: it ignores the alignment of words.
+    return any(
+        b"\xff" * 8 in chunk and _ONES in memoryview(chunk)[: len(chunk) // 8 * 8].cast("Q")
+        for name in ("states", "nodes")
+        for chunk in folder.read_chunks(name, manifest.files[name].size)
+    )
+
+
+def _hash_code(code: str) -> str:
+    """Return a hash of C code that ignores comments and the amount of white space."""
+    return hash_text(" ".join(re.sub(r"/\*.*?\*/", " ", code, flags=re.DOTALL).split()))
+
+
+# ---------------------------------------------------------------- headers
+# The texts of `runtime/model.h` that earlier versions hashed into the identity of a checkpoint.
+#
+# They are never compiled, and only their white space may change.
+
+_RELEASE_246D402C = """
+#ifndef DSMC_MODEL_H #define DSMC_MODEL_H typedef unsigned long long u64; typedef long long i64;
+typedef unsigned int u32; #define DSMC_ABI 8 typedef struct box { u32 count; u32 room; u64 item[];
+} box; typedef struct shape shape; typedef struct part { u32 at, bits; const shape *of; } part;
+struct shape { u32 cases; u32 bits; const shape *of; const u32 *counts; const part *const *parts;
+u32 keys; }; typedef struct ctx ctx; typedef struct memory memory; #define MOST_STEP_WORDS 4
+typedef struct forced_step { u32 step; const u64 *makers; } forced_step; typedef struct rest_goal {
+const u64 *steps, *move; u32 count; const u32 *const *alternatives; } rest_goal; typedef struct
+order { u32 steps, words; const u64 *depends; const u64 *makers; const u32 *const *guards; const
+u32 *const *goals; u32 goal_count, leading; const forced_step *forced; u32 forced_count,
+rest_count; const rest_goal *rests; const u64 *work, *own; void (*take)(ctx *, const u64 *state,
+const u64 *steps); } order; struct ctx { u64 *out, *end; void (*full)(ctx *); char *heap,
+*heap_end; void *(*more)(ctx *, u64 bytes); u64 count; u64 *flags; u64 *wanted; u32 moved; u32
+phase; u32 failed; u32 broken; u32 probing; u32 led; u64 *taken; u32 made, at, room; u32 *choice;
+void (*longer)(ctx *); u32 *depth; void (*beyond)(ctx *, const u64 *state); u32 (*observe)(ctx *,
+u32 which, u32 event, const u64 *words, u32 count); memory *memory; void (*take_enough)(ctx *,
+const order *, const u64 *state, const u64 *truths); volatile u32 cancelled; void (*abandon)(ctx
+*); u32 self_loops; }; #define CANCEL_POINT(c) ((c)->cancelled ? (c)->abandon(c) : (void)0) typedef
+struct model { u32 abi, words, packed, bits, boxes, properties, functions, error; u32 ends; u32
+decides; u32 sets; u32 expands_forms; const shape *const *shapes; void (*initial)(ctx *); void
+(*expand)(ctx *, const u64 *state); void (*look)(ctx *, const u64 *state); void (*rest)(ctx *,
+const u64 *state); void (*stuck)(ctx *, const u64 *state); u64 (*load)(const u64 *state); u64
+(*canonical)(ctx *, const u64 *state, u64 *form); void (*owing)(ctx *, const u64 *state); u64
+(*facts)(ctx *, const u64 *state); } model; #endif
+"""
+_COMMIT_CF3C3469 = (
+    " ".join(_RELEASE_246D402C.split())
+    .replace("leading;", "unused;")
+    .replace("sets;", "unused;")
+    .replace("u32 led; u64 *taken;", "")
+)
+
+FORMER_HEADERS = (_RELEASE_246D402C, _COMMIT_CF3C3469)

@@ -4,28 +4,43 @@ from __future__ import annotations
 
 import re
 import shlex
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import islice
 
+from dsmc.backends.accelerated.wide import build_machine
+from dsmc.base.frozen import Node
+from dsmc.base.graphs import find_reachable
 from dsmc.base.limits import LimitReached
 from dsmc.base.source import Span
-from dsmc.checker.details.configuration import format_flags, write_overrides
-from dsmc.checker.explanations.advice.durations import advise_on_durations
-from dsmc.checker.explanations.advice.links import advise_on_links
+from dsmc.checker.details import format_flags, write_overrides
 from dsmc.checker.explanations.advice.refusals import advise_on_refusals
-from dsmc.checker.explanations.advice.timeouts import advise_on_timeouts, find_bounds
-from dsmc.checker.explanations.state_parts import StatePart
+from dsmc.checker.explanations.state_parts import Link, StatePart
 from dsmc.checker.options import Options, Report
 from dsmc.checker.results import LogEntry
+from dsmc.checker.review.walks import walk_by_action
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import Cause
 from dsmc.frontend.compile import unchosen
+from dsmc.frontend.lower.flow.waits import has_duration
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
+from dsmc.frontend.repetition import list_repeated_kinds
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.trees import inside
+from dsmc.frontend.typecheck.expansion import list_items
 from dsmc.ir import system as y
+from dsmc.ir import types as t
+from dsmc.ir.faults import FAULTS
+from dsmc.ir.marks import list_message_kinds
+from dsmc.ir.names import NETWORK
+from dsmc.ir.protocol import MessageDecl, Program
+from dsmc.ir.system import System
 from dsmc.ir.width import NARROW, list_wide_choices
+from dsmc.reduce.delays.leaping import add_leaps
 from dsmc.reduce.delays.step import measure_longest_wait
 from dsmc.reduce.symmetry.detect import explain_asymmetry
+from dsmc.traces.runs.alike import find_queued_kinds
 
 _MOST_HINTS = 3
 #: Work that took this share of the time is worth avoiding.
@@ -242,3 +257,160 @@ def _format_job(job: Job) -> str:
 def is_symbolic(report: Report) -> bool:
     """Did the symbolic engine reach the limit? The width of a range is then not the cause."""
     return report.statistics.engine.name == "symbolic"
+
+
+# ---------------------------------------------------------------- durations
+# Points to the durations of a spec whose timers make the state space too large.
+#
+# It proposes no values. A duration can reach a timer through any variable or message, and a verdict can
+# depend on any sum of durations, so no scaling is known to keep the spec's behaviour.
+
+
+def advise_on_durations(job: Job) -> Iterator[str]:
+    """Yield the advice to shorten the durations, if the spec has a timer or a timed wait."""
+    program = unchosen(job)
+    bodies = [process.body for code in program.codes for process in code.processes]
+    bodies += [proc.body for proc in program.procs]
+    if program.timers or any(map(has_duration, bodies)):
+        yield "use shorter durations (a different system, so its verdicts prove nothing about this one)"
+
+
+# ---------------------------------------------------------------- links
+# Points to the FIFO link in which old heartbeats wait, and says how to empty it.
+#
+# Example: a node reports its clock forever. The link then holds any rising sequence of reports, and merging
+# identical messages does not help. A `synchronous` message is handled as it is sent, so it never waits.
+
+
+def advise_on_links(report: Report, parts: Sequence[StatePart]) -> Iterator[str]:
+    """Yield advice for the first of some parts that is a link in which a repeated kind of message waits."""
+    for part in parts:
+        if not (part.link and part.waiting_kinds):
+            continue
+        program = unchosen(report.job)
+        heartbeats = part.waiting_kinds & list_repeated_kinds(program)
+        kinds = _add_neighbours(report.system, heartbeats)
+        if heartbeats and all(_may_be_synchronous(program, kind) for kind in kinds):
+            reason = (
+                ", since they share a link and must stay in order" if kinds != heartbeats else ""
+            )
+            yield (
+                f"old {_quote(heartbeats)} messages wait on their way from {part.link.sender}"
+                f" to {part.link.receiver}: declare {_quote(kinds)} `synchronous`{reason};"
+                " that leaves out the runs in which they are delayed"
+            )
+            return
+
+
+def _may_be_synchronous(program: Program, kind: str) -> bool:
+    """Return whether the spec declares a kind of message, and nothing happens to it in flight."""
+    message = program.message(kind)
+    is_struck = any(FAULTS[f.name].verb and f.message in ("", kind) for f in program.faults)
+    return not (message.instance or message.lossy or message.delay or is_struck)
+
+
+def _add_neighbours(system: System, kinds: frozenset[str]) -> frozenset[str]:
+    """Add the kinds that share a link with these. A synchronous message would overtake them."""
+    links = {kind: _list_links(system, kind) for kind in find_queued_kinds(system)}
+
+    def list_neighbours(kind: str) -> list[str]:
+        return [other for other in links if links[other] & links[kind]]
+
+    return frozenset(find_reachable(kinds, list_neighbours))
+
+
+def _list_links(system: System, kind: str) -> set[Link]:
+    """Return the links from each role that sends a kind of message to each that receives it."""
+    senders = {a.origin.role for a in system.actions if kind in list_message_kinds(a.body, "send")}
+    receivers = {a.origin.role for a in system.actions if a.origin.receives == kind}
+    return {Link(sender, receiver) for sender in senders for receiver in receivers}
+
+
+def _quote(kinds: frozenset[str]) -> str:
+    return " and ".join(f"`{kind}`" for kind in sorted(kinds))
+
+
+# ---------------------------------------------------------------- timeouts
+# Points to the remote calls whose timeouts leave requests in flight, each of which multiplies the states.
+
+#: If fewer requests can outlive their calls at once, they are probably not the cause.
+_LEAST_REQUESTS = 2
+_SAMPLE_STATES = 200
+#: The fields of the syntax tree that decide whether or how often code runs.
+_BOUNDING = ("condition", "when", "where", "domain", "count", "threads", "after", "duration")
+
+
+def advise_on_timeouts(report: Report) -> Iterator[str]:
+    """Yield the line that limits the timeouts of slow calls, if that is known or likely to give a verdict.
+
+    It is known if a smaller instance with that budget holds. Otherwise the line is offered where abandoned
+    requests pile up, unless the check has tried it in vain.
+    """
+    if report.timeout_budgets:
+        yield f"the unknown properties hold with {_describe_budgets(report.timeout_budgets)}"
+    elif report.timeout_budgets is None and (names := list(_list_piling_up(report))):
+        budgets = [(f"{name}.SLOW_TIMEOUTS", 0) for name in names]
+        yield f"a call that times out leaves its request in flight, so try {_describe_budgets(budgets)}"
+
+
+def _describe_budgets(budgets: Sequence[tuple[str, int]]) -> str:
+    """Return the lines that set some constants `SLOW_TIMEOUTS`, and the runs that they leave out."""
+    lines = []
+    for constant, budget in budgets:
+        instance, _, member = constant.rpartition(".")
+        lines.append(f"`const {member} = {budget}` in `use {instance}`")
+    has_timeouts = any(budget for _, budget in budgets)
+    calls = "more calls time out" if has_timeouts else "a call times out"
+    return f"{' and '.join(lines)}; that leaves out the runs in which {calls} without a fault"
+
+
+def _list_piling_up(report: Report) -> Iterator[str]:
+    """Yield each `RemoteCall` that could have a budget of timeouts, and whose abandoned requests pile up."""
+    program = unchosen(report.job)
+    instances = [i for i in program.call_instances if not i.is_timed and i.slow_timeouts != 0]
+    if not instances:
+        return
+    system = report.system
+    machine = build_machine(add_leaps(system))
+    for instance in instances:
+        # With a server that is slow, and no fault, only a timeout ends a call.
+        origins = enumerate(action.origin for action in system.actions)
+        without_server_or_faults = [
+            number
+            for number, origin in origins
+            if origin.kind.is_own and origin.receives != instance.request
+        ]
+        walks = walk_by_action(machine, without_server_or_faults)
+        states = map(machine.decode, islice(walks, _SAMPLE_STATES))
+        request = program.message(instance.request)
+        if any(_count_abandoned(request, state) >= _LEAST_REQUESTS for state in states):
+            yield instance.name
+
+
+def find_bounds(job: Job) -> set[str]:
+    """Return the names that may bound the number of calls: those in conditions, domains and counts."""
+    items = list_items(job.files, job.instance)
+    aliases = {
+        item.name.text: item for item in items if isinstance(item, ast.Const | ast.TypeAlias_)
+    }
+    nodes = (node for item in items for node in inside(item))
+    parts = (getattr(node, field, None) for node in nodes for field in _BOUNDING)
+    direct = {name for part in parts if isinstance(part, Node) for name in _list_identifiers(part)}
+
+    # A constant or type in a bound makes the names in its definition bounds too.
+    return find_reachable(
+        direct, lambda name: _list_identifiers(aliases[name]) if name in aliases else ()
+    )
+
+
+def _list_identifiers(code: Node) -> set[str]:
+    return {node.text for node in inside(code) if isinstance(node, ast.Ident)}
+
+
+def _count_abandoned(request: MessageDecl, state: Mapping[str, t.Value]) -> int:
+    """Return how many requests in flight belong to no call in progress."""
+    if not isinstance(request.sender, t.Role):  # no code makes a call
+        return 0
+    pending = state[f"{request.sender.name}.{request.instance}.pending"]
+    in_flight = state.get(f"{NETWORK}.{request.kind.name}", ())
+    return sum(number not in pending[client] for _, client, _, number, *_ in in_flight)

@@ -16,7 +16,7 @@ from functools import partial
 from typing import NamedTuple, TypeAlias
 
 from dsmc.base.frozen import replace
-from dsmc.checker.details.kinds import Kind, classify_write, name_handler
+from dsmc.checker.details import Kind, classify_write, name_handler
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import math
+from collections import deque
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from dsmc.backends.accelerated.wide import build_machine
 from dsmc.backends.python.machine import PythonMachine, TracedStep
+from dsmc.backends.python.worlds import make_world
+from dsmc.base.limits import poll
 from dsmc.checker.cache.last import follow_to_end, retrace
-from dsmc.checker.details.kinds import Kind, name_handler
+from dsmc.checker.details import Code, Kind, name_handler
 from dsmc.checker.explanations.kinds.blame import (
     BLAMED,
     Conditional,
@@ -17,25 +20,26 @@ from dsmc.checker.explanations.kinds.blame import (
     split_assertion,
     split_condition,
 )
-from dsmc.checker.explanations.kinds.survey import Survey, classify_deadlock, classify_error
 from dsmc.checker.findings import SearchOutcome
 from dsmc.checker.ledger import match_properties
-from dsmc.checker.nested import CheckContext, run_nested
-from dsmc.checker.nested.purposes import CheckPurpose
+from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.strategies.instrumented import Instrumentation
 from dsmc.checker.strategies.probes import Probes
 from dsmc.checker.tracing.trace_building import record_run
-from dsmc.engine.judge import judge_states
+from dsmc.engine.judge import Expansion, expand, is_within, judge_states
 from dsmc.engine.machine import State
 from dsmc.engine.outcome import Run
-from dsmc.engine.stop import CUT_OFF, Cause, cause_of
+from dsmc.engine.stop import CUT_OFF, Cause, Stop, cause_of
 from dsmc.frontend.lower import lower
 from dsmc.frontend.variants import JobVariant
 from dsmc.ir import system as y
 from dsmc.ir.access import variables_in
 from dsmc.ir.protocol import Program
+from dsmc.ir.system import System
 from dsmc.ir.total import total
+from dsmc.ir.types import Value
+from dsmc.traces.explanation.waits import list_waits
 from dsmc.traces.minimal import minimise_in_time
 from dsmc.traces.model import Trace
 from dsmc.traces.runs.steps import prefer_steps, steps_of
@@ -360,3 +364,65 @@ def _read_blame(machine: PythonMachine, split: Split, state: State) -> Kind:
     """Return the kind that the blame variable names in a state of a split system."""
     position: int = machine.decode(state)[BLAMED]
     return list(split.kinds)[position]
+
+
+# ---------------------------------------------------------------- survey
+# Visits the nearest states in Python, for the kinds that no property can express.
+#
+# Those are the statements at which a deadlock leaves its threads, the code that has a range error, and the
+# anomaly of a history.
+
+#: The state limit, unless the user gives one.
+_STATES = 50_000
+
+
+class Survey:
+    """The states of a breadth-first search, with a shortest path to each."""
+
+    def __init__(self, machine: PythonMachine, most_states: int | None) -> None:
+        self._machine = machine
+        self._most_states = most_states or _STATES
+        self._parents: dict[State, State | None] = dict.fromkeys(machine.initial()[0])
+        #: Why some reachable states may be missing.
+        self.gap = "wide values were only sampled" if machine.is_sampled else ""
+
+    def expand_all(self) -> Iterator[Expansion]:
+        """Yield the steps from each state."""
+        waiting = deque(self._parents)
+        while waiting:
+            poll()
+            if len(self._parents) > self._most_states:
+                self.gap = Stop(Cause.STATE_LIMIT, self._most_states)
+                return
+            state = waiting.popleft()
+            if not is_within(self._machine, state):
+                continue
+
+            expansion = expand(self._machine, state)
+            if self._machine.error in expansion.violated:
+                self.gap = CUT_OFF
+            for successor in expansion.successors:
+                if successor not in self._parents:
+                    self._parents[successor] = state
+                    waiting.append(successor)
+            yield expansion
+
+    def find_path(self, state: State) -> tuple[State, ...]:
+        """Return the states from an initial one to a visited one."""
+        path = [state]
+        while (parent := self._parents[path[-1]]) is not None:
+            path.append(parent)
+        return tuple(reversed(path))
+
+
+def classify_deadlock(system: System, values: dict[str, Value]) -> Kind:
+    """Return the kind of a state in which nothing can move."""
+    waits = list_waits(system, make_world(system, values))
+    places = {name_handler(wait.attempts[0].action.origin) for wait in waits if wait.attempts}
+    return Kind(waits=tuple(sorted(places, key=lambda code: (code.span.start, code.text))))
+
+
+def classify_error(step: TracedStep) -> Kind:
+    """Return the kind of a step that has a range error."""
+    code = step.error.removeprefix(step.reason).removeprefix(", in ")
+    return Kind(name_handler(step.action.origin), Code(code) if code else None)

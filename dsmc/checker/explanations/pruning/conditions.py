@@ -9,9 +9,10 @@ runs it aside, in a *trial*, to see which outcomes the constraints of the curren
 
 from __future__ import annotations
 
+import re
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from typing import NamedTuple, Protocol
 
 from dsmc.backends.symbolic.expressions import Expressions
 from dsmc.backends.symbolic.machine import SymbolicMachine, Test, Values
@@ -21,25 +22,27 @@ from dsmc.backends.symbolic.paths import (
     Path,
     Pruner,
     UnsupportedError,
+    linearise,
 )
-from dsmc.checker.details.pruning import PrunedSide
-from dsmc.checker.explanations.pruning.examples import (
-    Named,
-    name_integers,
-    name_operands,
-    name_variable,
-    write_example,
-)
-from dsmc.checker.explanations.pruning.sites import RecordingExpressions, Site, find_comparisons
+from dsmc.base.frozen import replace
+from dsmc.base.source import Span
+from dsmc.checker.details import PrunedSide
+from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
+from dsmc.frontend.syntax import ast
+from dsmc.frontend.syntax.spans import join_lines
+from dsmc.frontend.syntax.trees import inside
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.names import written
-from dsmc.ir.ops import RangeError
-from dsmc.ir.system import System
-from dsmc.ir.types import Value
-from dsmc.smt.linear.constraints import Constraint
+from dsmc.ir.names import own, prime_until_unused, written
+from dsmc.ir.ops import Op, RangeError
+from dsmc.ir.show import node_name, show
+from dsmc.ir.system import Purpose, System, Variable
+from dsmc.ir.total import fits
+from dsmc.ir.types import Type, Value
+from dsmc.smt.linear.constraints import Constraint, Linear, Relation, name_unknown, unpack_form
+from dsmc.smt.linear.products import list_factors
 
 
 class _Tally:
@@ -213,3 +216,271 @@ class RecordingMachine(SymbolicMachine):
             is_stale = variable.name in self._assigned and variable.name not in self.system.channels
             for named in name_variable(variable, value):
                 yield named._replace(name=f"old({named.name})") if is_stale else named
+
+
+# ---------------------------------------------------------------- examples
+# Writes constraints on unknowns in the names of a spec.
+#
+# The symbolic engine numbers its unknowns. If the operand `a` is unknown 0, the constraint `unknown 0 <= 9`
+# is written `a <= 9`. An operand that is not a single unknown gets an equation, such as `held == a + 5`.
+
+_SYMBOLS = {
+    Relation.AT_MOST: "<=",
+    Relation.AT_LEAST: ">=",
+    Relation.EQUAL: "==",
+    Relation.DIFFERENT: "!=",
+}
+#: The name of an unknown that nothing holds any more, such as an earlier choice or a quotient.
+_UNNAMED = "k"
+
+
+class Named(NamedTuple):
+    """An integer, and what the spec calls it."""
+
+    name: str
+    value: Linear
+
+
+def name_integers(name: str, of: Type, value: Value) -> Iterator[Named]:
+    """Yield each integer in a value, with its path from the name of the whole.
+
+    Example: a map `balance` gives `balance[Account.1]`, and a record `order` gives `order.cents`.
+    """
+    match of:
+        case t.Int():
+            yield Named(name, linearise(value))
+        case t.Map(keys, inner):
+            for key, part in zip(t.values(keys), value, strict=True):
+                yield from name_integers(f"{name}[{show(keys, key)}]", inner, part)
+        case t.Seq(inner) | t.Bag(inner):
+            for index, part in enumerate(value):
+                yield from name_integers(f"{name}[{index}]", inner, part)
+        case t.Option(inner):
+            for part in value[1:]:
+                yield from name_integers(f"{name}?", inner, part)
+        case t.Tuple() | t.Record() | t.Message():
+            case, *parts = value
+            _, fields = t.cases(of)[case]
+            for (field, inner), part in zip(fields, parts, strict=True):
+                yield from name_integers(f"{name}.{written(field)}", inner, part)
+
+
+def name_variable(variable: Variable, value: Value) -> Iterator[Named]:
+    """Yield each integer in a state variable."""
+    if variable.purpose is Purpose.CHANNEL:
+        yield from name_integers(written(variable.subject) or "network", variable.type, value)
+    elif variable.owner and isinstance(variable.type, t.Map):
+        for ordinal, part in enumerate(value):
+            name = f"{node_name(variable.owner, ordinal)}.{written(variable.short_name)}"
+            yield from name_integers(name, variable.type.value, part)
+    else:
+        yield from name_integers(written(variable.name), variable.type, value)
+
+
+def name_operands(reads: Iterable[tuple[x.Expr, Value]], first_new_unknown: int) -> list[Named]:
+    """Return the integers that a condition has read, each with its source text as its name.
+
+    A name that has had several values, as under a quantifier, is left out. So is a value with an unknown from
+    `first_new_unknown` on: the condition itself has introduced that, so it explains nothing.
+    """
+    values: dict[str, set[Linear]] = {}
+    for operand, value in reads:
+        for named in name_integers(_quote(operand), operand.type, value):
+            values.setdefault(named.name, set()).add(named.value)
+
+    operands = []
+    for name, (value, *others) in values.items():
+        if not others and all(unknown < first_new_unknown for unknown in unpack_form(value.form)):
+            operands.append(Named(name, value))
+    return operands
+
+
+def _quote(operand: x.Expr) -> str:
+    """Return the source text of an operand, as a name that can stand in an equation."""
+    # The value that `held += a` reads has the span of that whole statement.
+    name = re.sub(r" ?[-+*]=.*", "", join_lines(operand.span))
+    is_old = any(isinstance(part, x.Global) and part.old for part in x.walk(operand))
+    if is_old and "old(" not in name:
+        return f"old({name})"
+    return f"({name})" if " " in name else name
+
+
+def write_example(
+    core: Sequence[Constraint], operands: Sequence[Named], context: Iterable[Named]
+) -> tuple[str, ...]:
+    """Write out why a condition had only one outcome: its operands' values, and the `core` of constraints.
+
+    Example: `("held == a + 5", "a <= 9")`. The `context` names the unknowns that no operand equals.
+    """
+    writer = _Writer(operands, context)
+    lines = []
+    for operand in operands:
+        value = writer.write(operand.value)
+        if value != operand.name:
+            lines.append(f"{operand.name} == {value}")
+    lines += map(writer.write_constraint, core)
+    return tuple(lines)
+
+
+class _Writer:
+    """Calls each unknown after the first thing that equals it. Primes keep different things apart."""
+
+    def __init__(self, operands: Sequence[Named], context: Iterable[Named]) -> None:
+        self._context = list(context)
+        self._taken = {operand.name for operand in operands}
+        self._names: dict[Linear, str] = {}
+        for operand in operands:
+            self._names.setdefault(operand.value, operand.name)
+
+    def _name(self, unknown: int) -> str:
+        """Return the name of an unknown: that of an operand or variable which equals it, or else `k`."""
+        value = name_unknown(unknown)
+        if value not in self._names:
+            holders = (named.name for named in self._context if named.value == value)
+            self._names[value] = prime_until_unused(next(holders, _UNNAMED), self._taken)
+            self._taken.add(self._names[value])
+        return self._names[value]
+
+    def write(self, value: Linear) -> str:
+        """Return a linear expression as text, with the positive terms first, as in `2 * a + 5 - b`."""
+        added: list[str] = []
+        subtracted: list[str] = []
+        for unknown, weight in value.form:
+            product = " * ".join(map(self._name, list_factors(unknown)))
+            if abs(weight) != 1:
+                product = f"{abs(weight)} * {product}"
+            (added if weight > 0 else subtracted).append(product)
+        if value.offset:
+            (added if value.offset > 0 else subtracted).append(str(abs(value.offset)))
+
+        if added:
+            return " - ".join([" + ".join(added), *subtracted])
+        return f"-{' - '.join(subtracted)}" if subtracted else "0"
+
+    def write_constraint(self, constraint: Constraint) -> str:
+        """Return a constraint with its negative terms on the right: `a <= b`, not `a - b <= 0`."""
+        left = Linear(tuple((unknown, weight) for unknown, weight in constraint.form if weight > 0))
+        right = left.plus(constraint.difference, -1)
+        return f"{self.write(left)} {_SYMBOLS[constraint.relation]} {self.write(right)}"
+
+
+# ---------------------------------------------------------------- sites
+# Finds the comparisons and range checks of a spec in its system, and generates code that reports them.
+#
+# The code for `balance >= a` normally just compares terms. Here it becomes
+#
+#     record(site, lambda: note(balance) >= note(a))
+#
+# so that the comparison can be tried on its own before the step goes on. The syntax tree says what one
+# comparison is, because the type checker expands some into several: `a in 1..9`, or the order of two tuples.
+
+_COMPARISONS = ("<", "<=", ">", ">=", "==", "!=", "in", "not in")
+
+
+class Site(NamedTuple):
+    """A comparison in the spec, or a value that must lie in a `range`. Lowering may have copied it."""
+
+    span: Span
+    range: t.Int | None = None
+    #: For `not in`, the recorded code is that of `in`.
+    is_negated: bool = False
+
+    def judge(self, value: Value) -> bool:
+        """Return the outcome in the spec: whether the value is in range, or the comparison is true."""
+        if self.range:
+            return bool(self.range.low <= value <= self.range.high)
+        return bool(value) != self.is_negated
+
+
+def find_comparisons(job: Job) -> dict[Span, Site]:
+    """Return the comparisons in the user's files, by their places."""
+    sites = {}
+    for parsed in job.all_files:
+        if is_prelude(parsed.source):
+            continue
+        for node in inside(parsed.file):
+            if isinstance(node, ast.Binary) and node.op in _COMPARISONS:
+                sites[node.span] = Site(node.span, is_negated=node.op == "not in")
+    return sites
+
+
+def is_connective(e: x.Expr) -> bool:
+    """Return whether it is a `not` or a written `and`, which have the span of their last operand."""
+    is_negation = isinstance(e, x.Apply) and e.op is Op.NOT
+    return is_negation or len(x.list_written_conjuncts(e)) > 1
+
+
+class Recorder(Protocol):
+    """What the generated code calls."""
+
+    def record(self, site: Site, code: Callable[[], Value]) -> Value:
+        """Return the value of a site's code."""
+
+    def note(self, operand: x.Expr, value: Value) -> Value:
+        """Return a value that a site has read."""
+
+
+class RecordingExpressions(Expressions):
+    """Writes the expressions of a machine with calls of a recorder."""
+
+    def __init__(
+        self,
+        machine: SymbolicMachine,
+        observe: Callable[..., int],
+        comparisons: Mapping[Span, Site],
+        recorder: Recorder,
+    ) -> None:
+        super().__init__(machine.system, machine.flow.termless, machine.few, observe)
+        self._comparisons = comparisons
+        self._recorder = recorder
+        #: The places of the sites whose code is being written, and whether that of an operand is.
+        self._enclosing: list[Span] = []
+        self._is_in_operand = False
+
+    def write(self, e: x.Expr) -> str:
+        """Return the Python code of an expression, in which comparisons and range checks are recorded."""
+        match e:
+            case x.Apply(Op.AND) if is_connective(e):
+                return f"({' and '.join(map(self.write, x.list_written_conjuncts(e)))})"
+            case x.Apply() if is_connective(e):
+                return super().write(e)
+            case x.Convert(value, t.Int() as target) if not fits(value.type, target):
+                return self._write_range_check(e, target)
+            case x.Local() | x.Global() | x.Field() | x.Apply(Op.GET | Op.AT):
+                return self._write_operand(e)
+
+        site = self._comparisons.get(e.span)
+        # A site that is being written already must not be wrapped again.
+        if site and e.type == t.BOOL and e.span not in self._enclosing:
+            return self._write_site(site, e)
+        return super().write(e)
+
+    def _write_site(self, site: Site, e: x.Expr) -> str:
+        """Return the code `record(site, lambda: …)`, which lets the recorder try an expression first."""
+        self._enclosing.append(site.span)
+        code = self.write(e)
+        self._enclosing.pop()
+        return self.call(self._recorder.record, self.refer(site), f"lambda: {code}")
+
+    def _write_range_check(self, e: x.Convert, target: t.Int) -> str:
+        """Return the code of a conversion to a narrower range, which records if the value may not fit."""
+        if not e.span.text or is_prelude(e.span.source):
+            return super().write(e)
+        # The code is `(lambda checked: convert(checked))(record(site, …))`, so the site yields the value
+        # before its conversion can fail.
+        checked = x.Local(own("checked"), e.of.type)
+        conversion = super().write(replace(e, of=checked))
+        value = self._write_site(Site(e.span, target), e.of)
+        return f"(lambda {super().write(checked)}: {conversion})({value})"
+
+    def _write_operand(self, e: x.Expr) -> str:
+        """Return the code that reads a variable. In a comparison, it also reports the value.
+
+        Only the outermost read does, so `balance[a]` is reported, and not `balance` or `a`.
+        """
+        if self._is_in_operand or not (self._enclosing and e.span.text):
+            return super().write(e)
+        self._is_in_operand = True
+        code = super().write(e)
+        self._is_in_operand = False
+        return self.call(self._recorder.note, self.refer(e), code)

@@ -15,7 +15,7 @@ from dsmc.base.diagnostics import Mistakes
 from dsmc.base.limits import require_time, use_allowance
 from dsmc.base.phases import phase
 from dsmc.checker.coverage.points import DeadCode
-from dsmc.checker.details.configuration import read_configuration
+from dsmc.checker.details import read_configuration
 from dsmc.checker.inputs.other_models import list_own_files
 from dsmc.checker.options import Options, Report, SmallerInstance, SmallerModel
 from dsmc.checker.review.dead_code import (

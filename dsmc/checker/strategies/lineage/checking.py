@@ -13,7 +13,7 @@ from dsmc.base.limits import LimitReached, no_overtime, overtime
 from dsmc.base.plurals import many
 from dsmc.base.source import NOWHERE
 from dsmc.checker.expectations import compare_sampled, refuse_unknown
-from dsmc.checker.fault_analysis.needs import Answer, needs
+from dsmc.checker.fault_analysis import Answer, needs
 from dsmc.checker.inputs.unused import TIME_AND_MEMORY, describe_unused, list_unused
 from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Options, Report

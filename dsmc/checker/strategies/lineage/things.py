@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import cache
-from typing import Protocol
+from typing import Protocol, TypeAlias
 
 from dsmc.checker.strategies.lineage.facts import Test, equal
 from dsmc.checker.strategies.lineage.slots import Slot, Values
@@ -68,3 +68,24 @@ class Scope:
     def wrote(self, values: Values, written: Mapping[Slot, Thing]) -> Scope:
         """After an assignment."""
         return Scope(values, self.names, {**self.written, **written})
+
+
+# ---------------------------------------------------------------- conditions
+# On what the way through a step depends.
+
+#: Notes a reason, and the variables that it may matter to.
+Note: TypeAlias = Callable[[Callable[[], Id], "frozenset[str] | None"], None]
+
+
+class Condition:
+    """Something on which the way through a step depends, and the variables that it may matter to (None:
+    to all).
+    """
+
+    def __init__(self, why: Callable[[], Id], variables: frozenset[str] | None = None) -> None:
+        self.why = cache(why)
+        self._variables = variables
+
+    def concerns(self, slot: Slot) -> bool:
+        """May it matter to what is written there?"""
+        return self._variables is None or slot.variable in self._variables

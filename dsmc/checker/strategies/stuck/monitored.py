@@ -32,7 +32,7 @@ from dsmc.checker.strategies.stuck.methods import (
     Task,
 )
 from dsmc.checker.strategies.stuck.state_graph import list_titles, search_reduced
-from dsmc.engine.stuck.analysis import GraphAnswer
+from dsmc.engine.stuck import GraphAnswer
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
 from dsmc.reduce.plan import SWITCHES, Reductions

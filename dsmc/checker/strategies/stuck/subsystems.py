@@ -3,7 +3,7 @@
 Example: ten sagas retry their compensations, and share only fault budgets. If each can finish while the
 others stand still, then all can finish, one after another.
 
-`reduce.subsystems.focus` checks the independence, and gives each subsystem its part of the condition.
+`reduce.subsystems` checks the independence, and gives each subsystem its part of the condition.
 The proof also needs the conditions of `monitored`. In particular, each subsystem must be able to make its
 part true for good, since the next one may need shared work.
 

@@ -2,10 +2,18 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
-from dsmc.frontend.guarantees import find_subject, list_events
+from dsmc.frontend.guarantees import (
+    find_history,
+    find_subject,
+    has_quiescent_part,
+    list_events,
+    write_guarantee,
+)
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.declarations import properties
@@ -17,6 +25,7 @@ from dsmc.frontend.typecheck.histories.objects import (
     anomalies,
     guarantees,
     kept_keys,
+    list_applicable,
 )
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import (
@@ -24,9 +33,18 @@ from dsmc.histories.declarations import (
     expand_guarantee,
     judges_recoveries,
     list_reading_names,
+    list_readings,
 )
 from dsmc.histories.declarations.clauses import SAGA_ORDER
 from dsmc.histories.declarations.events import NO_BLOCKING
+from dsmc.histories.declarations.hints import (
+    SEE_MANUAL,
+    explain_topic,
+    find_declarations,
+    suggest_history,
+    write_statement,
+)
+from dsmc.histories.declarations.model import Premise
 from dsmc.ir import types as t
 from dsmc.ir.history import (
     ANY_ORDER,
@@ -254,8 +272,6 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
 
 def _find_history(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> History | None:
     """Return the history that a guarantee names. None means that an error has been reported."""
-    from dsmc.frontend.typecheck.declarations.guarantee_hints import suggest_argument
-
     history = _history(node)
     if not history:
         message = f"`{node.name}` needs a history as its argument"
@@ -310,8 +326,6 @@ def _is_known(
     scope: Scope, node: ast.Guarantee | ast.NoAnomaly, of: History, words: list[str]
 ) -> bool:
     """Can it be promised of such a history, in these words?"""
-    from dsmc.frontend.typecheck.declarations.guarantee_hints import explain_mismatch
-
     if isinstance(node, ast.NoAnomaly):
         names = anomalies(of)
         forms: tuple[str, ...] = ()
@@ -390,3 +404,66 @@ def _of_registers(scope: Scope, node: ast.Guarantee | ast.NoAnomaly, of: History
         " observed",
         help=f"`{of.object}` supports {events.listed(guarantees(of))}",
     )
+
+
+# ---------------------------------------------------------------- never stuck
+# Rejects `never stuck` after a guarantee on which it would have no effect.
+
+
+def check_modifiers(scope: Scope, program: Program) -> None:
+    """Report each such line. One line may state several guarantees, as `acid` does."""
+    modified = [one for one in program.promises if one.progress is ProgressForm.NEVER_STUCK]
+    handled = {promise.span for promise in modified if has_quiescent_part(program, promise)}
+    for promise in modified:
+        if promise.span not in handled:
+            handled.add(promise.span)
+            name = promise.stated_by or promise.guarantee
+            message = f"`{name}` requires nothing at rest, so it cannot get stuck"
+            scope.problems.add("D607", promise.span, message, help=_suggest(program, promise))
+
+
+def _suggest(program: Program, promise: Promise) -> str:
+    """Name a stricter reading of the guarantee that is judged at rest, if one applies to every spec."""
+    subject = find_subject(find_history(program, promise))
+    for reading in list_readings(subject, promise.guarantee, promise.words):
+        name = reading.guarantee or promise.guarantee
+        stricter = Promise(name, name, promise.history, reading.words, progress=promise.progress)
+        if reading.premise is Premise.NONE and has_quiescent_part(program, stricter):
+            line = write_guarantee(stricter)
+            return f"remove `never stuck` here, and add `{line}`"
+    return "remove `never stuck`, or state the goal with `never stuck name { condition }`"
+
+
+# ---------------------------------------------------------------- guarantee hints
+# Help for a guarantee that is stated without a history, or for a history of another kind.
+
+
+def suggest_argument(scope: Scope, guarantee: str, written: str = "") -> str:
+    """Name a history of the spec that the guarantee applies to, or else say how to declare one.
+
+    `written` is the name that the user has given as the argument, if any.
+    """
+    for history in scope.histories.values():
+        if help := _suggest_statement(guarantee, history):
+            return help
+    name = written if written and written not in scope.declared else "h"
+    while name in scope.declared:
+        name += "2"
+    return suggest_history(guarantee, name)
+
+
+def explain_mismatch(scope: Scope, guarantee: str, history: History, known: Iterable[str]) -> str:
+    """Return the help for a guarantee that is not among the `known` ones of a history."""
+    if help := _suggest_statement(guarantee, history):
+        return help  # an anomaly was written as a guarantee, or the reverse
+    subjects = {declaration.subject for declaration in find_declarations(guarantee)}
+    if not subjects or find_subject(history) in subjects:
+        return explain_topic(guarantee) or did_you_mean(guarantee, known) or SEE_MANUAL
+    return suggest_argument(scope, guarantee)
+
+
+def _suggest_statement(guarantee: str, history: History) -> str:
+    for declaration in find_declarations(guarantee):
+        if declaration in list_applicable(history):
+            return f"write `{write_statement(declaration, history.name)}`"
+    return ""

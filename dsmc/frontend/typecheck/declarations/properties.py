@@ -11,7 +11,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck import expressions, repeats
-from dsmc.frontend.typecheck.declarations import first_state, temporal
+from dsmc.frontend.typecheck.declarations import temporal
 from dsmc.frontend.typecheck.expressions import (
     binding,
     constants,
@@ -129,7 +129,7 @@ def _formula(scope: Scope, node: ast.Formula, env: Env, doc: str) -> y.Property:
     kind, name, value = node.kind, node.name, node.value
     if kind == "ltl":
         formula = temporal.formula(scope, value, env)
-        first_state.refuse_first_state(scope, formula, value)
+        temporal.refuse_first_state(scope, formula, value)
         return y.Temporal(name.text, kind, formula, doc)
     if kind in _TEMPORAL:
         now = _now(scope, value, f"the condition of `{kind}`", env)

@@ -7,12 +7,12 @@ from collections.abc import Iterable
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import replace
 from dsmc.base.source import Span
-from dsmc.frontend.guarantees import list_recordable
+from dsmc.frontend.guarantees import list_events, list_recordable
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON, as_only_node
 from dsmc.frontend.typecheck.expressions import binding, names
-from dsmc.frontend.typecheck.histories import commits, recovery
+from dsmc.frontend.typecheck.histories import recovery
 from dsmc.frontend.typecheck.histories.objects import is_done
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
@@ -30,6 +30,8 @@ from dsmc.ir.history import (
     Method,
 )
 from dsmc.ir.ops import Op
+from dsmc.ir.protocol import Program
+from dsmc.ir.signatures import join
 from dsmc.ir.types import Type
 
 
@@ -148,7 +150,7 @@ def done(scope: Scope, call: ast.Expr, env: Env, thread: x.Expr | None) -> tuple
     if method.name == "deliver":
         return (_deliver(scope, made, member.of, env),)
     if isinstance(member.of, ast.Index) and of.object == "commit":
-        return commits.add_id(scope, made, member.of.key, ghost)
+        return add_id(scope, made, member.of.key, ghost)
     if isinstance(member.of, ast.Index):
         return _delegate(scope, made, member.of, ghost)
     return (made,)
@@ -378,3 +380,46 @@ def answer(
         return expressions.check(scope, written, env, of, what)
     inner = expressions.check(scope, written, env, of.of, what)
     return x.Make(of, (inner,), 1).at(written.span)
+
+
+# ---------------------------------------------------------------- commits
+# The ids of the transactions in a commit history, as in `k[t].vote(yes)`.
+#
+# The history does not declare their type. It is the smallest that has the ids of all events.
+
+_ID_TYPES = (t.Int, t.Symbols, t.Enum, t.Role, t.NodeId)
+
+
+def add_id(scope: Scope, event: s.Event, written: ast.Expr, env: Env) -> s.Block:
+    """Return an event with the id of its transaction, and let the history's type of ids include it."""
+    history = scope.histories[event.history]
+    id = as_only_node(expressions.infer(scope, written, env))
+    if id.type == t.UNKNOWN:
+        return ()
+    if not isinstance(id.type, _ID_TYPES):
+        message = f"expected the id of a transaction, found `{t.show(id.type)}`"
+        help = "use a number, a symbol, a node, or a member of an enum without fields"
+        scope.problems.add("D531", written.span, message, help=help)
+        return ()
+
+    earlier = history.id_type or id.type
+    id_type = join(earlier, id.type)
+    if id_type is None:
+        message = f"this id is `{t.show(id.type)}`, but another of `{history.name}` is `{t.show(earlier)}`"
+        scope.problems.add("D531", written.span, message, help="give all ids one type")
+        return ()
+    methods = tuple(replace(method, asks=(t.BOOL, id_type)) for method in history.methods)
+    scope.histories[history.name] = replace(history, methods=methods)
+    return (replace(event, args=(*event.args, id)),)
+
+
+def require_ids(scope: Scope, program: Program) -> None:
+    """Report each event without an id in a history whose other events have one."""
+    for history in program.histories:
+        if history.id_type is None:
+            continue
+        for event in list_events(program, history.name):
+            if len(event.args) == 1:
+                message = f"this event names no transaction, but others of `{history.name}` do"
+                help = f"write `{history.name}[id].{event.method}(…)`"
+                scope.problems.add("D531", event.span, message, help=help)

@@ -6,7 +6,7 @@ import ctypes
 from collections.abc import Collection
 
 from dsmc.engine.liveness import state_graph
-from dsmc.engine.stuck.reachability import NodeSet
+from dsmc.engine.stuck import NodeSet
 from dsmc.search.native.binding.graph import Graph
 from dsmc.search.native.binding.library import Resource, require_memory, view_array
 from dsmc.search.native.binding.signatures import POINTER

@@ -6,7 +6,7 @@ import ctypes
 from collections.abc import Callable, Collection, Iterator
 from enum import IntEnum
 
-from dsmc.engine.stuck.reachability import NodeSet
+from dsmc.engine.stuck import NodeSet
 from dsmc.search.native.binding.graph import Graph
 from dsmc.search.native.binding.library import require_memory, require_nonnegative
 from dsmc.search.native.binding.search import Search

@@ -22,8 +22,7 @@ from dsmc.engine.machine import State
 from dsmc.ir import types as t
 from dsmc.search.symbolic.audit import sample_states
 from dsmc.search.symbolic.escapes.edges import WorkEdges
-from dsmc.search.symbolic.escapes.ranks import measure_rank
-from dsmc.search.symbolic.escapes.solving import Solution
+from dsmc.search.symbolic.escapes.solving import Solution, measure_rank
 
 #: The steps of all random runs together, and the most states of one search from their states.
 _STEPS = 150

@@ -15,12 +15,15 @@ from dsmc.backends.python.events import Recorded
 from dsmc.base.frozen import replace
 from dsmc.histories.isolation import graph
 from dsmc.histories.naming import Breach
-from dsmc.histories.observing.database.cycles import ANTI, Edge, Edges, Kind
-from dsmc.histories.observing.database.observer import (
+from dsmc.histories.observing.database import (
+    ANTI,
     COMMITS,
     Connection,
     DatabaseEvent,
     DatabaseObserver,
+    Edge,
+    Edges,
+    Kind,
 )
 from dsmc.histories.observing.transacting import Tx
 from dsmc.ir.history import DATABASE

@@ -1,4 +1,4 @@
-/* Reachability along the edges with certain labels: the twin of `dsmc/engine/stuck/reachability.py`.
+/* Reachability along the edges with certain labels: the twin of `dsmc/engine/stuck.py`.
  *
  * Data: a set of nodes, or of labels, has one byte for each. Paths use only edges with `allowed` labels.
  * The edges out of node `n` of a graph are those from `first_edge[n]` up to `first_edge[n + 1]`. A

@@ -4,7 +4,7 @@
  * `first_name[kind]` on. A name's *signature* hashes what the state says about it, whatever it is called.
  *
  * Generated code splits a state into facts, and adds the hash of each fact to the signatures of the names in it
- * (`codegen/seeing.py`). The hashes use no addresses, so all machines and compilers agree on canonical forms.
+ * (`codegen/canonical.py`). The hashes use no addresses, so all machines and compilers agree on canonical forms.
  */
 
 /* Scramble a word. The hash of an unordered collection is the sum of its scrambled parts.

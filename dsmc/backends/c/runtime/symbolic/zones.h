@@ -211,7 +211,7 @@ static u32 add_node(zone *z, u32 origin, i64 low, i64 high)
 	return node;
 }
 
-/* ---- Stored zones. `search/handles/zones.py` reads and writes the same words. */
+/* ---- Stored zones. `search/handles/oracle.py` reads and writes the same words. */
 
 enum { ZONE_NODES, ZONE_MATRIX };
 

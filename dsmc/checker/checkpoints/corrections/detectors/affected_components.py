@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from graphlib import CycleError, TopologicalSorter
 
 from dsmc.checker.checkpoints.corrections.detectors.spec_features import (
     enables_constant,
@@ -17,14 +18,20 @@ from dsmc.checker.checkpoints.inputs import list_own_files, normalise
 from dsmc.frontend.call_numbers import is_number_visible
 from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.faults.occurred import FAULT_OCCURRED
+from dsmc.frontend.lower.network.wire import can_be
+from dsmc.frontend.lower.optional import limits_slow_timeouts
+from dsmc.frontend.lower.serve_waits import note_serve_waits
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.trees import inside
 from dsmc.ir.access import records_faults_of
 from dsmc.ir.faults import BYZANTINE, CORRUPT, MUTATE, THROWING
+from dsmc.ir.features import list_features
 from dsmc.ir.names import HOST
+from dsmc.ir.protocol import Program, ServeWaits
 from dsmc.ir.system import AT_REST, Construct, NoDeadlock, System, Temporal
 from dsmc.ir.total import has_undefined_fault
+from dsmc.ir.types import Role
 
 #: The words without which a spec's own code cannot wait, and the faults that make nothing wait.
 _WAITING_WORDS = {"await", "receive", "lock", "require", "pick", "synchronous", "take", "deadlock"}
@@ -206,3 +213,44 @@ def reads_call_numbers(job: Job, _: System) -> bool:
     program = unchosen(job)
     with_fresh_numbers = (one for one in program.call_instances if not one.is_endless)
     return any(is_number_visible(instance, program) for instance in with_fresh_numbers)
+
+
+# ---------------------------------------------------------------- slow timeouts
+# Recognises the specs in which earlier versions judged wrongly whether a remote call is only slow.
+
+
+def may_lack_timeouts(job: Job, _: System) -> bool:
+    """Return whether a fault could leave `serve` blocked, or a reply with the number of another call."""
+    program = unchosen(job)
+    if not limits_slow_timeouts(program):
+        return False
+    if not list_features(program).isdisjoint({"corrupt", "forging"}):
+        return True
+    instances = note_serve_waits(program).call_instances
+    return any(instance.serve_waits is not ServeWaits.NEVER for instance in instances)
+
+
+def may_have_extra_timeouts(job: Job, _: System) -> bool:
+    """Return whether a server makes calls outside `serve`, or roles call each other.
+
+    Earlier versions let calls to such a server time out without a cause, which could hide a deadlock.
+    """
+    program = unchosen(job)
+    if not limits_slow_timeouts(program):
+        return False
+    servers = {role: _list_servers(program, role) for role in program.roles}
+    for code in program.codes:
+        is_server = any(code.role in called for called in servers.values())
+        if is_server and servers[code.role] and len(code.processes) > 1:
+            return True
+    try:
+        TopologicalSorter(servers).prepare()
+    except CycleError:
+        return True
+    return False
+
+
+def _list_servers(program: Program, client: Role) -> list[Role]:
+    requests = (program.message(instance.request) for instance in program.call_instances)
+    sent = [request for request in requests if can_be(request.sender, client)]
+    return [role for role in program.roles if any(can_be(m.receiver, role) for m in sent)]

@@ -1,1 +1,0 @@
-"""The types of the parts of a report other than its results."""

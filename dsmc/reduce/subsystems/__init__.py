@@ -1,1 +1,0 @@
-"""Searches independent subsystems one at a time, instead of their interleavings."""
