@@ -346,12 +346,12 @@ def _check_versions(cluster: Cluster) -> None:
         import hashlib
 
         try:
-            package = __import__("dsmc")
+            from dsmc.base import version
         except ImportError:
-            return "no dsmc"
-        files = sorted(Path(package.__path__[0]).rglob("*"))
+            return "no dsmc, or an older one"
+        files = sorted(Path(version.__file__).parents[1].rglob("*"))
         source = b"".join(f.read_bytes() for f in files if f.suffix in (".py", ".c", ".h"))
-        return f"dsmc {package.__version__} (source {hashlib.sha256(source).hexdigest()[:8]})"
+        return f"dsmc {version.__version__} (source {hashlib.sha256(source).hexdigest()[:8]})"
 
     nodes = cluster.list_nodes()
     own = describe_version()

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator
 
 import click
 
-from dsmc import cli
+from dsmc.cli import main as dsmc_command
 from dsmc.cli.help import list_options
 from dsmc.frontend.syntax.layout import ALLOW, EXCUSES, NEVER_STUCK, PUNCTUAL, SERVERS, TIMED_WAIT
 from dsmc.frontend.syntax.literals import NUMBER
@@ -206,7 +206,7 @@ def replace_generated(page: str, content: str, name: str) -> str:
 
 def cli_page() -> str:
     """Return `docs/reference/cli.md`. It names the options, and leaves the rest to `--help`."""
-    root = click.Context(cli.main, info_name="dsmc", help_option_names=[])
+    root = click.Context(dsmc_command, info_name="dsmc", help_option_names=[])
     lines = [
         "# Command line",
         "",

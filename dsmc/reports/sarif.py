@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from typing import Any
 from urllib.parse import quote
 
-from dsmc import __version__
 from dsmc.base.caveats import CaveatKind
 from dsmc.base.diagnostics.codes import CODES, Page
 from dsmc.base.source import Span
+from dsmc.base.version import __version__
 from dsmc.reports.cases import (
     CAUSE,
     EXCUSED,

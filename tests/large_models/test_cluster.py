@@ -379,7 +379,7 @@ class TestOnRay:
         assert not any("dashboard.py" in word for p in children for word in p.cmdline())
 
     def test_another_version_is_refused(self, address, monkeypatch):
-        monkeypatch.setattr("dsmc.__version__", "0.0.0")
+        monkeypatch.setattr("dsmc.base.version.__version__", "0.0.0")
         with pytest.raises(
             Mistakes, match=r"D741]: node 127.0.0.1 has .* but this is dsmc 0\.0\.0"
         ):

@@ -13,12 +13,12 @@ from lsprotocol import types as lsp
 from pygls.exceptions import JsonRpcException
 from pygls.lsp.server import LanguageServer
 
-from dsmc import __version__
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render_message
 from dsmc.base.escaping import escape_markdown, fence_markdown
 from dsmc.base.limits import LimitReached, enforce
 from dsmc.base.source import NOWHERE, Source, Span
+from dsmc.base.version import __version__
 from dsmc.cli.lsp.document import Document, Names
 from dsmc.cli.lsp.positions import normalise, to_location, to_offset, to_path, to_range
 from dsmc.cli.lsp.problems import diagnose_in, list_fixes, list_jobs, localise

@@ -176,7 +176,8 @@ def _split(
 # If every state leads to a good value or to a lower rank, then every state is good. This needs that:
 #
 # 1. *all* states do so, in a set that is closed under steps. For a part of them, a lower rank shows nothing;
-# 2. the rank has a least value, which it has since there are finitely many shapes, and their blanks have types;
+# 2. the rank has a least value, which it has since there are finitely many shapes, and their blanks have
+#    types;
 # 3. the rank is the same for symmetric states, since an edge may permute its target (`measure_rank`);
 # 4. the way to the edge that lowers the rank does not raise it (`descend`).
 #

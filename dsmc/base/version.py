@@ -1,0 +1,3 @@
+"""The version of dsmc."""
+
+__version__ = "0.14.0"
