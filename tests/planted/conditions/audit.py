@@ -127,7 +127,7 @@ FAULTS = {
     ),
     "audit: equivalent steps have no range error": Fault(
         f"{_CHECKS}test_a_false_claim[error]",
-        Edit("checker.audit.claims", "return True", "return False"),
+        Edit("checker.audit.claims", "return True  # this kind", "return False  # this kind"),
     ),
     "audit: trials are steered": Fault(
         "checker/proofs/test_audit_of_claims.py::test_rare_premises_are_met",

@@ -21,7 +21,9 @@ _EDITS: dict[str, Edit | Skip] = {
         "late_events", "return statement, requests.save(slot)", "return (statement,)"
     ),
     "transactions: a commit drops the deferred effects": Edit(
-        "transactions", "if mark.kind == Transact.COMMIT:", "if False:"
+        "transactions",
+        "mark.kind == Transact.COMMIT:\n            name",
+        "False:\n            name",
     ),
     "jumps: a step goes on after `return`": Edit(
         "procs", "return (s.Leave().at(statement.span),)", "return ()"
@@ -128,7 +130,9 @@ _EDITS: dict[str, Edit | Skip] = {
         "simplify", " if not channel.observed", ""
     ),
     "emits: no argument can fail": Edit("emits", "errors(mark.args,", "errors((),"),
-    "refinements: an unassigned variable may change": Edit("relation", "conj(unchanged, ", "conj("),
+    "refinements: an unassigned variable may change": Edit(
+        "refinements", "conj(unchanged, ", "conj("
+    ),
     "count_merges: the bit keeps its value": Edit("merged_sends", "x.negation(_BEFORE)", "_BEFORE"),
 }
 

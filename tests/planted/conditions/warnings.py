@@ -46,7 +46,7 @@ _CHECKS = {
     "D877": ("stores", "_check_version_reads"),
     "D883": ("broadcasts", "_check_group"),
     "D892": ("s3", "_Bucket.check_calls"),
-    "D895": ("failed_transactions", "check_failed_transactions"),
+    "D895": ("transactions", "check_failed_transactions"),
 }
 
 FAULTS = {
