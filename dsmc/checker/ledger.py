@@ -38,7 +38,7 @@ A proof that was made earlier, or for another system, arrives in three ways:
     246d402c, it is inferred from a complete search. `checkpoints.inherited` takes it from the system that
     another version built from the same inputs. `checkpoints.corrections` voids those of corrected specs.
 12. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
-    from a check of fewer properties (`plan.variants.cut_off`).
+    from a check of fewer properties (`plan.variants`).
     A proof that may depend on the merging of identical messages is withdrawn first.
 13. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
     A check that is abandoned has no final ledger, and repeats the announced results (`limited`).

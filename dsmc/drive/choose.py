@@ -1,8 +1,8 @@
 """Chooses random runs that violate no property and together cover a spec.
 
 A run begins in one of three ways: from scratch, like an earlier run that covered something new
-(`corpus.py`), or with a plan to reach a boundary (`boundaries.py`) or an operation that is to fail
-(`strikes.py`). It then prefers the steps that cover a new goal (`goals.py`, `selection.py`) until it ends
+(`Corpus`), or with a plan to reach a boundary (`boundaries.py`) or an operation that is to fail
+(`selection.py`). It then prefers the steps that cover a new goal (`goals.py`, `selection.py`) until it ends
 (`length.py`).
 """
 

@@ -2,7 +2,7 @@
 
 The order is in `order.py`: faults, then steps, then choices. A pass proposes lists of acts; the
 reference takes them (`attempts.py`), and what does not show the same is no candidate (`goals.py`).
-At the end, `arrangement.py` and `gathering.py` order the independent steps for the reader.
+At the end, the independent steps are ordered for the reader.
 """
 
 from __future__ import annotations

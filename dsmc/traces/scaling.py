@@ -1,7 +1,7 @@
 """Carries a run into an instance with more nodes, in which each node of the run becomes a group.
 
-If three nodes become groups of two, two and one, then every majority becomes a majority. `groups.py`
-lists such divisions, and `imitation.py` looks for a run in which each group behaves like its node.
+If three nodes become groups of two, two and one, then every majority becomes a majority. `list_groupings`
+lists such divisions, and `Imitation` looks for a run in which each group behaves like its node.
 This is a hunt: it may find nothing, and only the validator decides whether a run is returned.
 """
 

@@ -391,7 +391,7 @@ def _find_freedom(stage: Stage) -> _Freedom:
 
 
 class Starts:
-    """Draws the first states of the runs that test one stage. A cell is an index (see `cells`)."""
+    """Draws the first states of the runs that test one stage. A cell is an index (see `stepping`)."""
 
     def __init__(self, stage: Stage, source: Stepper, target: Stepper, random: Random) -> None:
         """Match the variables of the systems before (`source`) and after (`target`) some reductions."""

@@ -7,7 +7,7 @@ The observer's state holds every message, so it cannot follow a long recording. 
 only a few messages, and remains one if the others are left out. The observer therefore gets extracts:
 
 * For integrity and reliability, each message alone. Messages that fare alike are judged once.
-* For an order, the messages that `disorder.py` picks.
+* For an order, the messages that `find_disorder` picks.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ refutes the lemma.
 An invariant of the spec can be a lemma too. Its obligations are then that no step violates it.
 
 Properties are identified by their numbers, and lemmas by their activation variables (see `Lemmas`).
-No proof relies on this module, since `confirmation.py` checks its result.
+No proof relies on this module, since `rounds.py` checks its result.
 """
 
 from __future__ import annotations

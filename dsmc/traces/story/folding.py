@@ -225,7 +225,7 @@ def _calls_same_component(last: Step, step: Step) -> bool:
 #     4 Client     receive Data(0) from Replica.1
 #     5 Client     receive Data(0) from Replica.2
 #
-# Only successive rows merge, so the numbers still increase down the page. `minimal.gathering` has put the
+# Only successive rows merge, so the numbers still increase down the page. `traces.minimal` has put the
 # run in this order. Steps are drawn side by side only if they are independent, so none of them may touch
 # shared state. A step that the explanation marks keeps its own row.
 
