@@ -1,4 +1,4 @@
-"""The types of the parts of a report other than its results."""
+"""The parts of a report other than its results."""
 
 from __future__ import annotations
 

@@ -104,7 +104,7 @@ def name_arguments(
     return {**dict(zip(positional, values, strict=False)), **named}
 
 
-# ---------------------------------------------------------------- objects
+# ---------------------------------------------------------------- the adapter
 
 #: The name of a method or attribute, or a function whose first argument is the object.
 Member: TypeAlias = str | Callable[..., Any]

@@ -23,7 +23,7 @@ from dsmc.histories.model import (
 from dsmc.histories.objects import Specification
 from dsmc.histories.verdict import Violated
 
-# ---------------------------------------------------------------- recording hints
+# ---------------------------------------------------------------- single lines
 # Says how to record a line if a violation may come from the recorder, and not from the store.
 #
 # A client that gets a timeout does not know whether its write happened. If the recorder marks that write as

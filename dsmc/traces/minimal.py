@@ -1,7 +1,7 @@
 """Smaller runs that show the same: small passes under one order, each result verified by replay.
 
-The order is in `order.py`: faults, then steps, then choices. A pass proposes lists of acts; the
-reference takes them (`attempts.py`), and what does not show the same is no candidate (`goals.py`).
+The order is: faults, then steps, then choices. A pass proposes lists of acts; the
+reference takes them, and what does not show the same is no candidate.
 At the end, the independent steps are ordered for the reader.
 """
 

@@ -142,7 +142,7 @@ model m { expect low violated in 7 steps }
 )
 @pytest.mark.parametrize(
     ("command", "check"),
-    [(("solve", "--for", "K"), "solve.run.check"), (("mutate",), "mutation.run.check_variant")],
+    [(("solve", "--for", "K"), "solve.run.check"), (("mutate",), "mutation.check_variant")],
 )
 def test_a_workers_share_of_memory_is_only_a_default(
     run, command, check, line, flags, limit, monkeypatch

@@ -86,7 +86,9 @@ CORRECTED = {
     ),
     "0.13.0: quorum handlers stop time unnoticed": Fault(
         "faults/time/test_deadline_cycles.py::test_a_cycle_is_a_violation",
-        Edit("frontend.lower.standstill", "if not (quorums and has_time):", "if True:"),
+        Edit(
+            "frontend.lower.analyses.deadline_cycles", "if not (quorums and has_time):", "if True:"
+        ),
     ),
     "0.13.0: clocks that start apart stop each other": Fault(
         "faults/time/test_clocks.py::test_clocks_that_start_apart_go_on",

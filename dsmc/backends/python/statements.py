@@ -139,7 +139,7 @@ def _change(place: s.Place, value: x.Expr) -> x.Expr:
             return value
 
 
-# ---------------------------------------------------------------- statements
+# ---------------------------------------------------------------- any statement
 
 #: Continuations of at most so many statements are written twice rather than called.
 _SMALL = 2

@@ -11,15 +11,14 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager
-from pathlib import Path
 from typing import NamedTuple
 
 from dsmc.base.caveats import Caveat, CaveatKind
-from dsmc.base.diagnostics import Diagnostic, Mistakes
+from dsmc.base.diagnostics import Mistakes
 from dsmc.base.frozen import replace
 from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.limits import enforce, stop_only_in_phases
-from dsmc.base.source import NOWHERE, Source, Span
+from dsmc.base.source import Span
 from dsmc.checker.cache.store import Cache
 from dsmc.checker.coverage.points import DeadCode, Sort
 from dsmc.checker.doubts import apply_vacuity, list_vacuous_names
@@ -47,9 +46,8 @@ from dsmc.checker.review.loop import catch_failed_review, describe_missing_revie
 from dsmc.checker.verdicts import has_counterexample, relies_on_all_runs
 from dsmc.engine.outcome import Statistics, Verdict
 from dsmc.engine.stop import RESUMABLE, Cause, cause_of
-from dsmc.frontend.compile import compile_job, load
+from dsmc.frontend.compile import compile_job
 from dsmc.frontend.project import Job
-from dsmc.frontend.syntax.foreign import resembles_spec
 from dsmc.frontend.typecheck.models import AcceptVacuity
 from dsmc.ir.system import NoError
 from dsmc.smt.workspace import new_workspace
@@ -442,40 +440,6 @@ def _describe_unjudged(failure: Surprise, other: Job) -> Caveat:
         f" but it leaves out {other.path.as_posix()}::{other.name}"
     )
     return Caveat(CaveatKind.INCOMPLETE_REVIEW, text, span=failure.span)
-
-
-# ---------------------------------------------------------------- unmodelled
-# Finds the specs that `dsmc test` would pass unread, because no model uses, imports or refines them.
-#
-# `dsmc test` runs models. If a spec's last model is deleted, the spec can break while CI stays green.
-# So each such spec is compiled, and passes only if a check of it would have nothing to decide.
-
-_ADD_MODEL = "add `model default { expect all hold }`, or also name the folder with its models"
-_MEND = "mend it, delete it, or also name the folder with the models that import it"
-
-
-def diagnose_unmodelled(path: Path) -> tuple[Diagnostic, ...]:
-    """Return the errors of a file that no model uses: none if it compiles and has no properties."""
-    if not resembles_spec(path):
-        return ()
-    name = path.as_posix()
-    start = Span(Source(str(path), ""), 0, 0)
-
-    try:
-        job = load(path)[0]
-        system = compile_job(job)
-    except Mistakes as mistakes:
-        message = f"no model uses {name}, and it does not compile"
-        return (Diagnostic("D726", message, start, help=_MEND), *mistakes.diagnostics)
-
-    # Lowering adds `no_range_error` to every spec, even to a file of constants.
-    properties = [prop for prop in system.properties if not isinstance(prop, NoError)]
-    if not properties:
-        return ()
-    first = properties[0]
-    message = f"no model checks the properties of {name}"
-    place = start if first.span is NOWHERE else first.span
-    return (Diagnostic("D726", message, place, f"`{first.name}` is never checked", _ADD_MODEL),)
 
 
 # ---------------------------------------------------------------- unused code

@@ -78,7 +78,7 @@ def choose_completion_kind(client: lsp.ClientCapabilities, name: str) -> lsp.Com
     return lsp.CompletionItemKind[_BASIC_KINDS.get(name, "Text")]
 
 
-# ---------------------------------------------------------------- server
+# ---------------------------------------------------------------- the handlers
 
 #: Seconds without a keystroke before diagnostics are computed.
 _DEBOUNCE = 0.05

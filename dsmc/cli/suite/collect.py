@@ -11,7 +11,7 @@ from dsmc.base.diagnostics import Diagnostic, Mistakes, did_you_mean
 from dsmc.base.files import find_specs
 from dsmc.base.limits import LimitReached
 from dsmc.base.source import NOWHERE
-from dsmc.checker.comparison.strict import diagnose_unmodelled
+from dsmc.checker.comparison.unmodelled import diagnose_unmodelled
 from dsmc.cli.guesses import suggest_model
 from dsmc.cli.options import enforce_limits
 from dsmc.cli.suite.cases import make_error_case, make_stopped_case

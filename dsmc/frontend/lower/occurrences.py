@@ -169,7 +169,7 @@ def _read_key(option: x.Expr) -> x.Expr:
     return key
 
 
-# ---------------------------------------------------------------- occurrences
+# ---------------------------------------------------------------- the flags
 
 
 class Occurrence(Promise):

@@ -221,7 +221,7 @@ class _Texts:
         return None if readers else tuple(groups)  # who read half a piece read what nobody wrote
 
 
-# ---------------------------------------------------------------- zones
+# ---------------------------------------------------------------- the order of blocks
 
 
 class _Zone(NamedTuple):

@@ -161,7 +161,7 @@ def _list_elements(term: Term) -> list[Element]:
     return [Element(item.term, item.prefix) for item in term.items]
 
 
-# ---------------------------------------------------------------- trace view
+# ---------------------------------------------------------------- the steps
 
 #: A shared map with at most this many keys gets its own card, with a row for each key.
 _EXPANDED_KEYS = 16

@@ -9,7 +9,7 @@ from pygments.token import Keyword
 from dsmc import load
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import compile_job
-from dsmc.cli.docgen import render_grammar
+from dsmc.cli.textmate import render_grammar
 from dsmc.frontend.static_warnings import estimate_warnings
 from dsmc.frontend.syntax.format import format_source
 from dsmc.frontend.syntax.highlight import DsmLexer

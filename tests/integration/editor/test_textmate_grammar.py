@@ -7,10 +7,10 @@ import sys
 
 import pytest
 
-from dsmc.cli import docgen
+from dsmc.cli import textmate
 from tests.support.common import ROOT
 
-GRAMMAR = (ROOT / docgen.PATH).read_text(encoding="utf-8")
+GRAMMAR = (ROOT / textmate.PATH).read_text(encoding="utf-8")
 
 
 def find_scopes(line):
@@ -20,7 +20,7 @@ def find_scopes(line):
 
 
 def test_textmate_grammar_is_current():
-    assert docgen.render_grammar() == GRAMMAR, "run `make docs`"
+    assert textmate.render_grammar() == GRAMMAR, "run `make docs`"
 
 
 def test_every_keyword_is_highlighted():

@@ -99,7 +99,7 @@ def has_liveness_after_start_error(system: y.System) -> bool:
     return _has_temporal(system) and PythonMachine(system).start_error is not None
 
 
-# ---------------------------------------------------------------- corrections
+# ---------------------------------------------------------------- the table
 
 _FIRST = Generation.RELEASE_246D402C
 _SECOND = Generation.RELEASE_CF67BFBE

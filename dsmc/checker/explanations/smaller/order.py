@@ -223,7 +223,7 @@ def _list_searches(size: Size) -> dict[tuple[str, str], Statistics]:
     return largest
 
 
-# ---------------------------------------------------------------- order
+# ---------------------------------------------------------------- the next instance
 
 T = TypeVar("T")
 #: Yields an instance and the most work for it, and receives its size, or None if it is not valid.
