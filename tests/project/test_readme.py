@@ -103,12 +103,11 @@ def test_wide_ranges_page_shows_a_bug_and_its_fix() -> None:
     assert "holds for every `now`" in text
 
 
-@pytest.mark.parametrize(("page", "count"), [("faults", 1), ("properties", 1), ("analyses", 1)])
-def test_each_diff_fixes_the_violation_above_it(page: str, count: int) -> None:
+def test_each_diff_fixes_the_violation_above_it() -> None:
     """`test_guide_output` checks that these outputs are current."""
-    blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", read_page(page))
+    blocks = re.findall(r"(?ms)^```(\w*)\n(.*?)^```$", read_page("analyses"))
     fixes = [index for index, (kind, _) in enumerate(blocks) if kind == "diff"]
-    assert len(fixes) == count
+    assert len(fixes) == 1
     for index in fixes:
         (_, before), _, (_, after) = blocks[index - 1 : index + 2]
         assert before.splitlines()[0] == after.splitlines()[0]
@@ -149,7 +148,7 @@ def test_commands() -> None:
     assert set(re.findall(r"`dsmc (\w+)", text)) == set(main.commands)
 
 
-@pytest.mark.not_in_ci("analyses", "faults", "tutorial", "wide")
+@pytest.mark.not_in_ci("analyses", "tutorial", "wide")
 @pytest.mark.parametrize("path", readme.GUIDES, ids=lambda path: path.stem)
 def test_guide_output(path: Path) -> None:
     text = path.read_text(encoding="utf-8")

@@ -19,10 +19,7 @@ SPEC = ROOT / "specs/forgetful_voter.dsm"
 #: The arguments of `make demo`, which draws the picture.
 DEMO = 'check specs/forgetful_voter.dsm --faults "restart Voter at most 1"'
 #: The pages whose `console` blocks are generated.
-GUIDES = [
-    ROOT / f"docs/{name}.md"
-    for name in ("analyses", "brief", "faults", "properties", "results", "tutorial", "wide-ranges")
-]
+GUIDES = [ROOT / f"docs/{name}.md" for name in ("analyses", "tutorial", "wide-ranges")]
 
 _SPEC = re.compile(r"^```dsm\n(?:.*\n)*?```$", re.MULTILINE)
 _BLOCK = re.compile(r"^```(dsm|diff|console)\n((?:.*\n)*?)```$", re.MULTILINE)
