@@ -13,7 +13,7 @@ from dsmc.base.frozen import Frozen, replace
 from dsmc.base.source import NOWHERE
 from dsmc.checker.api import Options, Report, program_of
 from dsmc.checker.limited import report_unknown
-from dsmc.checker.nested import run_checks
+from dsmc.checker.parallel import run_checks
 from dsmc.checker.results import Result
 from dsmc.checker.review.availability import demand_partition, lacks_partition
 from dsmc.checker.review.hazards.added_guarantees import doubt_added_guarantees

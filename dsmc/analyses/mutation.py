@@ -17,8 +17,8 @@ from dsmc.checker.cache.key import key_of
 from dsmc.checker.coverage.annotate import place
 from dsmc.checker.expectations import list_pins, unexpected
 from dsmc.checker.inputs.unused import TIME_AND_MEMORY, list_unused
-from dsmc.checker.nested import find_memory_limit, run_checks
 from dsmc.checker.options import apply_settings
+from dsmc.checker.parallel import find_memory_limit, run_checks
 from dsmc.checker.readings.decide import list_readings
 from dsmc.checker.readings.rows import find_reading_result
 from dsmc.checker.results import Result, Surprise

@@ -13,8 +13,8 @@ from dsmc.backends.renumbering import Renumbering
 from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.frozen import replace
 from dsmc.base.limits import enforce, overtime
-from dsmc.checker.nested import share_machine
 from dsmc.checker.options import Options
+from dsmc.checker.parallel import share_machine
 from dsmc.engine.progress import Progress, Watcher
 from dsmc.engine.simulate import Bounds, Plan, Simulated
 from dsmc.engine.stop import Cause, catch_stop, cause_of, time_limit

@@ -22,7 +22,7 @@ from dsmc.base.work import limit_work
 from dsmc.checker.api import Options, Report, check_program, program_of
 from dsmc.checker.inputs.endless_calls import infer_endless_calls
 from dsmc.checker.limited import enforce_limits
-from dsmc.checker.nested import run_checks
+from dsmc.checker.parallel import run_checks
 from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
 from dsmc.checker.run.preparing import MAX_SOLVER_WORK

@@ -13,7 +13,7 @@ from dsmc.base.executor import WorkerLost, open_executor
 from dsmc.base.files import describe_os_error, make_folder, write_named_file
 from dsmc.base.frozen import Frozen, replace
 from dsmc.checker.comparison.strict import SuiteReview
-from dsmc.checker.nested import is_parallel, share_machine
+from dsmc.checker.parallel import is_parallel, share_machine
 from dsmc.cli.options import LIMIT, MISTAKE, OK, SURPRISE, known_answers, worst
 from dsmc.cli.pictures import Pictures
 from dsmc.cli.process.facts import keep

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-
 from dsmc.base.diagnostics import did_you_mean
 from dsmc.base.frozen import Node, replace
 from dsmc.base.source import Span
@@ -25,7 +23,6 @@ from dsmc.frontend.typecheck.histories.objects import (
     anomalies,
     guarantees,
     kept_keys,
-    list_applicable,
 )
 from dsmc.frontend.typecheck.scope import CONSTANT, Scope
 from dsmc.histories.declarations import (
@@ -37,13 +34,6 @@ from dsmc.histories.declarations import (
 )
 from dsmc.histories.declarations.clauses import SAGA_ORDER
 from dsmc.histories.declarations.events import NO_BLOCKING
-from dsmc.histories.declarations.hints import (
-    SEE_MANUAL,
-    explain_topic,
-    find_declarations,
-    suggest_history,
-    write_statement,
-)
 from dsmc.histories.declarations.model import Premise
 from dsmc.ir import types as t
 from dsmc.ir.history import (
@@ -272,6 +262,8 @@ def _history(node: ast.Guarantee | ast.NoAnomaly) -> str:
 
 def _find_history(scope: Scope, node: ast.Guarantee | ast.NoAnomaly) -> History | None:
     """Return the history that a guarantee names. None means that an error has been reported."""
+    from dsmc.frontend.typecheck.declarations.guarantee_hints import suggest_argument
+
     history = _history(node)
     if not history:
         message = f"`{node.name}` needs a history as its argument"
@@ -326,6 +318,8 @@ def _is_known(
     scope: Scope, node: ast.Guarantee | ast.NoAnomaly, of: History, words: list[str]
 ) -> bool:
     """Can it be promised of such a history, in these words?"""
+    from dsmc.frontend.typecheck.declarations.guarantee_hints import explain_mismatch
+
     if isinstance(node, ast.NoAnomaly):
         names = anomalies(of)
         forms: tuple[str, ...] = ()
@@ -432,38 +426,3 @@ def _suggest(program: Program, promise: Promise) -> str:
             line = write_guarantee(stricter)
             return f"remove `never stuck` here, and add `{line}`"
     return "remove `never stuck`, or state the goal with `never stuck name { condition }`"
-
-
-# ---------------------------------------------------------------- guarantee hints
-# Help for a guarantee that is stated without a history, or for a history of another kind.
-
-
-def suggest_argument(scope: Scope, guarantee: str, written: str = "") -> str:
-    """Name a history of the spec that the guarantee applies to, or else say how to declare one.
-
-    `written` is the name that the user has given as the argument, if any.
-    """
-    for history in scope.histories.values():
-        if help := _suggest_statement(guarantee, history):
-            return help
-    name = written if written and written not in scope.declared else "h"
-    while name in scope.declared:
-        name += "2"
-    return suggest_history(guarantee, name)
-
-
-def explain_mismatch(scope: Scope, guarantee: str, history: History, known: Iterable[str]) -> str:
-    """Return the help for a guarantee that is not among the `known` ones of a history."""
-    if help := _suggest_statement(guarantee, history):
-        return help  # an anomaly was written as a guarantee, or the reverse
-    subjects = {declaration.subject for declaration in find_declarations(guarantee)}
-    if not subjects or find_subject(history) in subjects:
-        return explain_topic(guarantee) or did_you_mean(guarantee, known) or SEE_MANUAL
-    return suggest_argument(scope, guarantee)
-
-
-def _suggest_statement(guarantee: str, history: History) -> str:
-    for declaration in find_declarations(guarantee):
-        if declaration in list_applicable(history):
-            return f"write `{write_statement(declaration, history.name)}`"
-    return ""
