@@ -13,7 +13,7 @@ from bench.options import page_parser
 from bench.page import MAIN_PAGE, digits, put, render_section, table
 from bench.processes import CHECK, invoke, run
 
-#: The designs in the README's table. Each has the models `bug` and `fixed`.
+#: The designs whose pictures the README links to. Each has the models `bug` and `fixed`.
 DESIGNS = ("causal_chat", "atomic_commit", "trip_saga", "quorum_reads", "write_skew", "redo_log")
 _ROUNDS = 3
 _LIMIT_SECONDS = 60

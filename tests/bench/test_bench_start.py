@@ -10,7 +10,7 @@ from tests.support.readme import README
 
 
 def test_the_designs_are_those_of_the_readme():
-    shown = re.findall(r"models/guide/(\w+)\.dsm --model bug", README.read_text(encoding="utf-8"))
+    shown = re.findall(r"[^!]\[[^]]*\]\(docs/(\w+)\.svg\)", README.read_text(encoding="utf-8"))
     assert list(DESIGNS) == shown
 
 

@@ -16,7 +16,7 @@ import dsmc.analyses.selfcheck
 import dsmc.analyses.solve.run
 import dsmc.checker.api
 from dsmc.checker.api import Options, load
-from dsmc.checker.nested import run_checks
+from dsmc.checker.parallel import run_checks
 from dsmc.engine.outcome import Limits
 from dsmc.engine.stop import time_limit
 from dsmc.frontend.project import Job

@@ -95,6 +95,7 @@ HISTORICAL = {
             "if not all(is_bound(part, names) for part in receipt.args):",
             "if False:",
         ),
+        Edit("ir.marks", "if action.origin.is_forgery else", "if True else"),
     ),
 }
 

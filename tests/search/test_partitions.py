@@ -73,8 +73,8 @@ def cluster(monkeypatch):
     local = LocalCluster()
     package = "dsmc.search.cluster"
     monkeypatch.setattr(f"{package}.space.connect", lambda *_: nullcontext(local))
-    monkeypatch.setattr(f"{package}.coordinator.fetch", list)
-    monkeypatch.setattr(f"{package}.coordinator.ray", SimpleNamespace(get=lambda *_, **__: None))
+    monkeypatch.setattr(f"{package}.space.fetch", list)
+    monkeypatch.setattr(f"{package}.space.ray", SimpleNamespace(get=lambda *_, **__: None))
     monkeypatch.setattr(f"{package}.partition._BATCH_BYTES", 256)  # wide levels take several rounds
     return local
 

@@ -10,9 +10,9 @@ _THRESHOLDS = {
     SideWorkKind.SMALLER: {"plan.side_work.HOPELESS": ((0, 0),)},
     SideWorkKind.HUNTS: {"plan.hunts._LONG_WORK": 0},
     SideWorkKind.PROOF: {"plan.side_work.HOPELESS": ((0, 0),)},
-    SideWorkKind.ZONES: {"plan.zones._is_fragmented": lambda _: True},
+    SideWorkKind.ZONES: {"plan.symbolic._is_fragmented": lambda _: True},
     SideWorkKind.WIDE_HUNTS: {"plan.hunts._SLOW_WORK": 0},
-    SideWorkKind.REDUCTIONS: {"plan.analyses.Reanalyser._is_long": lambda *_: True},
+    SideWorkKind.REDUCTIONS: {"plan.escalation.Reanalyser._is_long": lambda *_: True},
 }
 
 

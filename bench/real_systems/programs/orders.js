@@ -1,5 +1,5 @@
 // The service of orders.dsm, written against ports, and its adapter. BUG names a planted fault.
-const { emit, operate, serve } = require('../../specs/drivers/order_service/protocol')
+const { emit, operate, serve } = require('../../../specs/drivers/order_service/protocol')
 
 const LIMIT = 500000
 const bug = name => process.env.BUG === name

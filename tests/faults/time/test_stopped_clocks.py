@@ -89,6 +89,10 @@ LATE_READS = {
         "",
     ),
     "a parameter": ("action look(time in 0..now where time - took > 7) { late := true }", ""),
+    "the filter of a parameter": (
+        "action look(slack in 0..1 where now - took > 7 + slack) { late := true }",
+        "",
+    ),
     "a branch that the step opens": (
         f"var open: bool; action look {{ open := true; if open {{ late := {IS_LATE} }}; open := false }}",
         "",
@@ -103,6 +107,12 @@ LATE_READS = {
     ),
     "an undefined reason": (
         f"var flag: option<bool> = none; action look when {IS_LATE} and flag? {{ late := true }}",
+        "",
+    ),
+    "an undefined reason elsewhere": (
+        f"""var flag: option<bool> = none
+        action look {{ require flag != none; if flag? {{ late := {IS_LATE} }} }}
+        action peek {{ late := {IS_LATE} }}""",
         "",
     ),
     "an index before a reason": (

@@ -284,10 +284,6 @@ FAULTS = {
     "quiescence: every run ends": Fault(
         f"{_NEEDED}test_liveness[endless run]", Skip("reduce.termination", "prove_termination")
     ),
-    "quiescence: every last state is quiescent": Fault(
-        f"{_NEEDED}test_liveness[unfair step]",
-        Skip("reduce.quiescence", "_ignore_unfair", "action"),
-    ),
     "quiescence: the last state suffices": Fault(
         f"{_NEEDED}test_liveness[earlier state]",
         Edit("reduce.quiescence", "f.Now(condition) if only_at_end:", "f.Now(condition):"),
@@ -326,5 +322,11 @@ FAULTS = {
     "symmetry: no default names a node": Fault(
         "reduce/symmetry/test_symmetry.py::test_not_symmetric[var x: S]",
         Skip("reduce.first", "never_given", "False"),
+    ),
+}
+
+UNCAUGHT = {
+    "quiescence: every last state is quiescent": (
+        "the only work without fairness is a drifting tick, beside which a fair tick is enabled"
     ),
 }
