@@ -120,7 +120,8 @@ def test_a_spec_that_relies_on_the_order_still_holds(spec, name):
     report = compare(spec(ORDERED[name]))
     assert relax_order(report.system, choices=True) is not None
     assert set(words(report).values()) <= {"holds", "reachable"}
-    assert name != "lock order" or "symmetry was restricted" in report_text(report)
+    text = report_text(report, detail=Detail.FULL)
+    assert name != "lock order" or "symmetry was restricted" in text
 
 
 def test_choose_keeps_its_order_where_more_steps_could_hide_a_violation(spec):
