@@ -451,7 +451,9 @@ def merge_rows(
 
     uses = Counter((step.name.lane, step.name.title) for step in steps)
     uses.update(enabled_titles)
-    return [_view_row(step, is_ambiguous=uses[step.name[:2]] > 1) for step in steps]
+    return [
+        _view_row(step, is_ambiguous=uses[step.name.lane, step.name.title] > 1) for step in steps
+    ]
 
 
 def _view_row(step: DisabledStep, *, is_ambiguous: bool) -> Data:
