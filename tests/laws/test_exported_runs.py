@@ -8,7 +8,7 @@ import pytest
 
 from dsmc.histories.declarations import Subject
 from dsmc.histories.events.guarantees import list_recordable
-from tests.support.common import MODELS, ROOT, is_many_profile
+from tests.support.common import MODELS, SPECS, is_many_profile
 from tests.support.definitions.event_histories import SETTINGS
 from tests.support.generator.shapes import histories
 from tests.support.laws.corpus import read_specs
@@ -17,9 +17,7 @@ from tests.support.laws.table import LAWS
 
 LAW = LAWS["exported-runs"]
 HAS_EVENTS = re.compile(r"(?m)^history (\w+): (saga|commit|broadcast)")
-SHIPPED = sorted(
-    path.stem for path in (ROOT / "specs").rglob("*.dsm") if HAS_EVENTS.search(path.read_text())
-)
+SHIPPED = sorted(path.stem for path in SPECS if HAS_EVENTS.search(path.read_text()))
 
 
 def count_agreements(spec, seed=1):
