@@ -9,7 +9,7 @@ import pytest
 
 from dsmc.base import limits
 from dsmc.base.executor import open_executor
-from dsmc.checker import api, nested
+from dsmc.checker import api, parallel
 
 STORE = """role Store[2] { }
 invariant alive { exists s in Store: s.up }
@@ -149,8 +149,8 @@ def test_a_workers_share_of_memory_is_only_a_default(
 ):
     """The workers run in this process, so that their options can be seen."""
     text = f"const K: 1..2 = 1\nvar x: 0..2 = 0\naction a {{ x := K }}\nmodel m {{ {line} }}"
-    monkeypatch.setattr(nested, "open_executor", lambda *_: open_executor(0, ""))
-    monkeypatch.setattr(nested, "most_bytes", lambda: 5 << 30)
+    monkeypatch.setattr(parallel, "open_executor", lambda *_: open_executor(0, ""))
+    monkeypatch.setattr(parallel, "most_bytes", lambda: 5 << 30)
     with patch(f"dsmc.analyses.{check}", wraps=getattr(api, check.rpartition(".")[2])) as checked:
         run((*command, "--jobs", "2", *flags), text)
     assert checked.call_args.args[1].limits.memory == limit
