@@ -49,6 +49,7 @@ from dsmc.ir.build import (
 )
 from dsmc.ir.names import FROM, SELF, UP, own
 from dsmc.ir.ops import Op
+from dsmc.ir.scopes import rename_hiding
 from dsmc.ir.simplify import simplify
 from dsmc.ir.traversal import list_assignments
 from dsmc.reduce.dead import followed_by
@@ -181,7 +182,8 @@ def reset_values(system: y.System, dead: Mapping[y.Variable, x.Expr]) -> y.Syste
         written = s.assigned(body)
         return followed_by(body, *(reset for reset, inputs in resets.items() if inputs & written))
 
-    actions = tuple(replace(action, body=append_resets(action.body)) for action in system.actions)
+    extended = (replace(action, body=append_resets(action.body)) for action in system.actions)
+    actions = tuple(map(rename_hiding, extended))
     return replace(system, init=append_resets(system.init), actions=actions)
 
 

@@ -347,3 +347,23 @@ def test_a_sweep_hides_no_local_of_its_step(lowered):
     role Backup { on Copy(n) { reply Copied(n) } }
     quiescent answered { Holder.got != none }"""
     assert list_leftovers(reduce_whole(lowered(text), replace(Reductions(), sorting=0.0)))
+
+
+def test_a_reset_hides_no_local_of_its_step(lowered):
+    """The reset repeats the guard, whose bound name the body gives to a local."""
+    text = """component Via { callback back(v: 0..2); proc go(v: 0..2) {} }
+    component Sum { shared var total: 0..2; joint total; atomic proc add(v: 0..2) {} }
+    use left: Sum
+    message Vote(v: 0..2)
+    role A {
+      use via: Via
+      on via.back(w) {}
+      action act(w in 1..2 where w != x) when exists v in 1..2: v > x {
+        left.add(w); y := y mod 3; via.go([v for v in [0, 1]][x])
+      }
+      stable x: 0..2 = 0
+      var y: 0..2 = 0
+    }
+    role B { process { send Vote(2) to A.1 } }
+    faults { restart B at most 1 }"""
+    assert list_leftovers(reduce_whole(lowered(text), replace(Reductions(), sorting=0.0)))
