@@ -140,3 +140,27 @@ def test_retrying_a_call_to_a_crashed_server_is_no_deadlock():
     role B { on remote.serve(_, v) { return v } }
     faults { crash B at most 1 }""")
     assert outcome.agrees, str(outcome)
+
+
+def test_finished_is_asked_of_the_steps_that_the_properties_leave():
+    outcome = compare_text("""import "std/rpc.dsm"
+    use remote: RemoteCall<A, B, 0..2, 0..2> { const CALLS = 2; const ENDLESS = true }
+    component Via { callback back(v: 0..2); proc go(v: 0..2) { back(v) } }
+    message In
+    var g: 0..2 = 0
+    role A {
+      use via: Via
+      on via.back(v) { g := remote.call_and_wait(B.1, 2) }
+      on In { via.go(the w in 0..2: w == 2) }
+    }
+    role B { on remote.serve(_, v) { return v } }
+    eventually always few { network(to: A.1).len < 2 }""")
+    assert outcome.agrees, str(outcome)
+
+
+def test_a_thread_of_several_starts_has_the_last_number():
+    outcome = compare_text("""component Boot { on start { await true } }
+    message In
+    role A { use boot: Boot; var guard: mutex; on start {}; on In { lock guard {} } }
+    role B { on start { send In to A.1 } }""")
+    assert outcome.agrees, str(outcome)

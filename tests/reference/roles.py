@@ -43,7 +43,9 @@ def prepare(spec):
             variable.slots = {node: next(slots) for node in role.values}
             if variable.storage == "buffered":
                 variable.durable_slots = {node: next(slots) for node in role.values}
-        for routine in role.routines:
+        starts = role.list_hooks("start")
+        last = starts if len(starts) > 1 else []  # their shared thread has the last number
+        for routine in sorted(role.routines, key=last.__contains__):
             prepare_routine(spec, role, routine)
     spec.slot_count = next(slots)
     histories.prepare(spec)

@@ -87,8 +87,10 @@ class Lowered:
                 asked = x.Apply(Op.GET, (at, node), t.BOOL)
                 probes[code.role, label] = y.Invariant(f"probe{len(probes)}", asked)
         if probes:
-            copy = replace(program, properties=tuple(probes.values()), label_tests=frozenset(tests))
-            answers = processes(copy).properties
+            # The spec's own properties stay, since they decide which statements are steps.
+            properties = (*program.properties, *probes.values())
+            copy = replace(program, properties=properties, label_tests=program.label_tests | tests)
+            answers = processes(copy).properties[-len(probes) :]
             for (role, label), answer in zip(probes, answers, strict=True):
                 self._places.setdefault(role, {})[label] = answer.expr
         return processes(program)

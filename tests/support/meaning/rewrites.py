@@ -243,6 +243,13 @@ def _can_move(statement, code):
     )
 
 
+def _may_run_twice_in_a_step(member, text):
+    """A handler that waits takes one synchronous message at a time, so a step that sends two would block."""
+    if not isinstance(member, ast.Handler) or "synchronous" not in text:
+        return False
+    return len(re.findall(rf"\b(?:send|broadcast) {member.pattern.message}\b", text)) > 1
+
+
 def make_handler_wait(text, rng):
     if find_nodes(parse_text(text), ast.Explore):
         return None  # the bound could end a run between the new steps
@@ -254,6 +261,7 @@ def make_handler_wait(text, rng):
         if (
             isinstance(member, ast.Handler | ast.Action | ast.Timeout)
             and not isinstance(member, ast.Deadline)
+            and not _may_run_twice_in_a_step(member, text)
         )
         or (isinstance(member, ast.Hook) and member.event != "crash")
     ]
