@@ -145,9 +145,13 @@ def _is_tabulated(subject):
 
 
 def _tabulate(subject, command):
-    """Return the rows of a table. A search that outgrows the plain one by far seldom ends."""
+    """Return the rows of a table. A search that outgrows the plain one by far seldom ends.
+
+    A spec with a doubt gets no table.
+    """
     states = 100 + 3 * subject.report.statistics.states
-    return subject.run(command, *list_limits(states))["rows"]
+    data = subject.run(command, *list_limits(states))
+    return [] if "mistakes" in data else data["rows"]
 
 
 def classify(subject, rng):

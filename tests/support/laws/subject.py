@@ -111,7 +111,7 @@ class Subject:
         arguments = [command, str(self.write()), "--json", *map(str, flags)]
         ran = CliRunner().invoke(main, arguments, catch_exceptions=False)
         has_only_doubts = set(re.findall(r"error\[D(\d)", ran.stderr)) == {"8"}
-        is_doubted = command in ("check", "tolerate") and has_only_doubts
+        is_doubted = command in ("check", "tolerate", "classify", "cap") and has_only_doubts
         assert ran.exit_code in (0, 1, 3) or is_doubted, ran.output
         data = json.loads(ran.stdout)
         return data[0] if isinstance(data, list) else data
