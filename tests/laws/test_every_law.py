@@ -22,6 +22,7 @@ DISAGREEMENTS = [
     ("tolerate", "tolerate_misconfigure"),
     ("tolerate", "pin_with_prime"),
     ("tolerate", "tolerate_extra_property"),
+    ("specialised", "empty_budget"),
     ("pin", "observer_pin"),
     ("prove", "prove_pin"),
     ("prove", "z3_untaken_choice"),
@@ -57,7 +58,6 @@ BORROWED = {
     "nonblocking": "marked-ghosts",
     "respelled-warnings": "marked-ghosts",
     "reused-numbers": "expanded-calls",
-    "specialised": "marked-ghosts",
     "zones": "delay-step",
 }
 

@@ -54,8 +54,9 @@ def compare_lowerings(program):
 
 
 def _list_stored(system):
-    """Return the variables that keep a value between steps."""
-    return [variable for variable in system.variables if variable.purpose is not Purpose.SCRATCH]
+    """Return the variables that keep one of several values between steps."""
+    stored = (variable for variable in system.variables if variable.purpose is not Purpose.SCRATCH)
+    return [variable for variable in stored if t.size(variable.type) != 1]
 
 
 def _list_declarations(system):
