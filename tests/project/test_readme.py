@@ -148,7 +148,7 @@ def test_commands() -> None:
     assert set(re.findall(r"`dsmc (\w+)", text)) == set(main.commands)
 
 
-@pytest.mark.not_in_ci("analyses", "tutorial", "wide")
+@pytest.mark.not_in_ci("analyses", "wide")
 @pytest.mark.parametrize("path", readme.GUIDES, ids=lambda path: path.stem)
 def test_guide_output(path: Path) -> None:
     text = path.read_text(encoding="utf-8")
