@@ -188,7 +188,7 @@ class CheckPurpose(enum.Enum):
     SMALLER = "a smaller instance explains an unknown result"
     FAULTS = "the fault analysis asks whether a violation needs a fault"
     CLAUSES = "which other clauses of a violated guarantee are violated?"
-    READINGS = "is a stricter reading of a guarantee that holds violated?"
+    READINGS = "is an extra property of a guarantee that holds violated?"
     RECURRENCE = "is a condition true again and again on every fair run, and so never stuck?"
     KINDS = "which other statements break a violated property?"
     VACUITY = "do the events that a guarantee needs occur?"
@@ -367,7 +367,7 @@ POLICIES: Mapping[CheckPurpose, CheckPolicy] = {
         "clauses", Log.COPIED, uses_cache=True, is_optional=True, work=5.0, analyses_faults=True
     ),
     CheckPurpose.READINGS: CheckPolicy(
-        "stricter readings", Log.COPIED, uses_cache=True, analyses_faults=True
+        "extra properties", Log.COPIED, uses_cache=True, analyses_faults=True
     ),
     CheckPurpose.RECURRENCE: CheckPolicy("stuck states", Log.COPIED, is_optional=True),
     CheckPurpose.KINDS: CheckPolicy("counterexamples", Log.SHARED),

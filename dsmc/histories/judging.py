@@ -110,7 +110,7 @@ def _choose_verdict(findings: Sequence[EventFinding]) -> Verdict:
     """Return the worst verdict among a guarantee and its readings."""
     for finding in findings:
         if isinstance(finding.verdict, Violated):
-            note = f"It violates {finding.guarantee}, a stricter reading of {finding.reading_of}."
+            note = f"It violates {finding.guarantee}, an extra property of {finding.reading_of}."
             return _add_sentences(finding.verdict, [note] if finding.reading_of else [])
     undecided = (finding.verdict for finding in findings if isinstance(finding.verdict, Undecided))
     return next(undecided, Holds())

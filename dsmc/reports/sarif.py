@@ -44,7 +44,7 @@ _RULES = CODES | {
     ),
     EXCUSED: Page(
         "excused run",
-        "A guarantee holds, but a stricter reading of it is violated.",
+        "A guarantee holds, but one of its extra properties is violated.",
     ),
     CaveatKind.VACUITY.value: Page(
         "vacuous property", "A property holds only because nothing happens that could violate it."
@@ -54,7 +54,7 @@ _RULES = CODES | {
     ),
     CaveatKind.INCOMPLETE_REVIEW.value: Page(
         "incomplete review",
-        "A stricter reading, or a search for vacuity or for a warning, was cut short.",
+        "The check of an extra property, or a search for vacuity or for a warning, was cut short.",
     ),
     CaveatKind.UNSAVED_WORK.value: Page("unsaved work", "A checkpoint could not be written."),
     UNDECIDED: Page("unknown result", "The check stopped before it reached a verdict."),

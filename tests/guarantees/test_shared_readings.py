@@ -58,7 +58,7 @@ def list_words(results):
 
 
 def has_second_system(report):
-    return any(entry.variant.startswith("stricter readings") for entry in report.attempts)
+    return any(entry.variant.startswith("extra properties") for entry in report.attempts)
 
 
 def test_a_correct_design_needs_no_second_system(run):
@@ -141,7 +141,7 @@ def searches(monkeypatch):
 
     def record(runner, machine, query, label="", *rest):
         outcome = decide(runner, machine, query, label, *rest)
-        if label.startswith(("warnings", "stricter readings")):
+        if label.startswith(("warnings", "extra properties")):
             found.append((label, outcome.statistics.states))
         return outcome
 

@@ -102,7 +102,7 @@ def test_the_forms_of_excuses(run, run_dsmc, spec, line):
 def test_excuses_names_a_reading_of_its_guarantee(run):
     with pytest.raises(Mistakes) as raised:
         run(FEED.replace("fifo_order(b)", "fifo_order(b) excuses no_blocking"))
-    assert raised.value.diagnostics[0].help == "its readings are no_duplication, stuck"
+    assert raised.value.diagnostics[0].help == "its extra properties are no_duplication, stuck"
 
 
 def test_excuses_is_still_a_name(run):
@@ -191,7 +191,7 @@ def test_a_cached_check_has_the_violation_without_a_search(run, tmp_path):
     cache = Cache(Store(tmp_path / "answers"))
     first, second = (run(FEED, cache=cache) for _ in range(2))
     assert list_rows(first) == list_rows(second)
-    assert not [entry for entry in second.attempts if entry.variant == "stricter readings"]
+    assert not [entry for entry in second.attempts if entry.variant == "extra properties"]
 
 
 def test_an_interrupt_costs_no_verdict(run, monkeypatch):

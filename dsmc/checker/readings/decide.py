@@ -183,7 +183,7 @@ class _Decider:
         """Run a search in the time that is left. If it does not end, all its readings are unknown."""
         runner = self._check.runner
         with (
-            catch_failed_review("the check of a stricter reading", runner.notice) as caught,
+            catch_failed_review("the check of an extra property", runner.notice) as caught,
             enforce_limits(self._check.find_options_left().limits),
             phase("checking stricter forms of what holds"),
             no_overtime(),

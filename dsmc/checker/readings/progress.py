@@ -46,7 +46,7 @@ def always_change_state(system: System, actions: Collection[Action]) -> bool:
     The solver's claims are audited at once, because the search that relies on them may have no audit.
     """
     claims: list[Proved] = []
-    with contain_defect("the proof that readings can share a search"):
+    with contain_defect("the proof that extra properties can share a search"):
         with collect_proved(claims.append):
             is_proved = _prove_changes(system, actions)
         if is_proved:

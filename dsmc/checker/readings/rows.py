@@ -52,7 +52,7 @@ def add_excuses(report: Report) -> Report:
         if failed.is_unchecked:
             continue
         if failed.verdict is Verdict.UNKNOWN:
-            doubt = f"its reading {failed.name} is unknown: {failed.note}"
+            doubt = f"its extra property {failed.name} is unknown: {failed.note}"
             results[owner.name] = replace(owner, excuse_doubt=owner.excuse_doubt or doubt)
         else:
             run = stated.reading.describe_run(failed.describe_violation())
@@ -96,7 +96,7 @@ def apply_readings(job: Job, report: Report, result: Result) -> Result:
         assert stated is not None
         is_own = result.name in stated.requires and not is_accepted(job, stated)
         if is_own and is_part_of_rank(stated):
-            note = "; ".join(filter(None, (f"by its reading {failed.name}", failed.note)))
+            note = "; ".join(filter(None, (f"by its extra property {failed.name}", failed.note)))
             return replace(rename_result(failed, result.name), note=note)
     return result
 

@@ -133,7 +133,7 @@ def history() -> None:
     multiple=True,
     callback=_split_names,
     metavar="A,B,…",
-    help="Stricter readings to skip, like `guarantee … excuses` in a spec.",
+    help="Extra properties to skip, like `guarantee … excuses` in a spec.",
 )
 @max_time(f"Time limit for each guarantee. Default: {_SECONDS:g} s, not counting reading the file.")
 @MAX_MEMORY

@@ -364,7 +364,7 @@ def check_excuses(excuses: Sequence[str], stated: Iterable[Guarantee]) -> None:
     for excuse in excuses:
         if excuse not in names:
             choice = f"choose from {', '.join(names)}" if names else "remove --excuses"
-            message = f"`{excuse}` is not a stricter reading of the checked guarantees"
+            message = f"`{excuse}` is not an extra property of the checked guarantees"
             refuse_all(message, did_you_mean(excuse, names) or choice, UNKNOWN)
 
 

@@ -79,7 +79,7 @@ def list_remarks(findings: Sequence[EventFinding], recording: Events) -> list[st
             helps.append("help: give --complete if no work was to follow, or else --partial")
         if finding.reading_of and finding.anomalies:
             helps.append(
-                f"help: {finding.guarantee} is a stricter reading of {finding.reading_of};"
+                f"help: {finding.guarantee} is an extra property of {finding.reading_of};"
                 f" if that is acceptable, give --excuses {finding.guarantee}"
             )
         notes += [f"note: {note}" for note in finding.notes]

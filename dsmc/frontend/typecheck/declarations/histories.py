@@ -240,7 +240,9 @@ def check_excuses(
             if word.text in known:
                 excused.update((promise.property, word.text) for promise in own)
             else:
-                help = did_you_mean(word.text, known) or f"its readings are {', '.join(known)}"
+                help = (
+                    did_you_mean(word.text, known) or f"its extra properties are {', '.join(known)}"
+                )
                 scope.unknown(word.text, word.span, "reading", known, help=help)
     return frozenset(excused)
 
