@@ -21,3 +21,12 @@ def test_nothing_holds_without_a_state(spec, monkeypatch, is_sampled, start, ver
     report = check_design(*load(spec(SPEC % start)))
     assert report.result("in_range").word == verdict
     assert [doubt.code for doubt in report.warnings] == (["D860"] if verdict == "unknown" else [])
+
+
+@pytest.mark.parametrize("command", ["check", "test"])
+def test_the_code_is_not_blamed_for_the_bound(run_dsmc, spec, command):
+    text = SPEC.replace("pop when depth > 0 { depth -=", "push when depth < 3 { depth +=") % "0..0"
+    result = run_dsmc(command, spec(text + "model m { expect all hold }"))
+    assert result.exit_code == 3
+    assert "D860" in result.output
+    assert "unused" not in result.output

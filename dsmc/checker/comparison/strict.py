@@ -106,7 +106,7 @@ class SuiteFindings(NamedTuple):
 
 
 def summarise_model(report: Report) -> ModelSummary | None:
-    """Return the summary of a report, or None if a limit or a violation has cut its check short."""
+    """Return the summary of a report, or None if a limit, a bound or a violation has cut its check short."""
     is_cut_short = report.is_limited and any(unmet.unknown for unmet in report.surprises)
     if report.interrupted or report.has_ended_early or not report.is_compiled or is_cut_short:
         return None
@@ -115,6 +115,8 @@ def summarise_model(report: Report) -> ModelSummary | None:
         isinstance(result.prop, NoError) and result.name in failing for result in report.results
     ):
         return None  # the model fails anyway, and code may seem dead only because the error cuts runs off
+    if any(warning.code == "D860" for warning in report.warnings):
+        return None  # `explore while` excludes every state, so all code would seem dead
     unmet = {surprise.expected for surprise in report.surprises}
     # `--vacuity error` has already made the model fail for the others.
     results = [r for r in report.results if describe_non_vacuity(r.name) not in unmet]
