@@ -329,6 +329,32 @@ def test_a_bug_model_counts_only_for_the_code_that_it_switches_on(run, guard, se
     assert run("test spec.dsm").exit_code == 0
 
 
+@pytest.mark.parametrize("network", ["", "network fifo", "faults { duplicate at most 1 }"])
+@pytest.mark.parametrize(("condition", "code"), [("BUG", 0), ("busy", 1)])
+def test_a_handler_may_serve_a_message_that_only_the_bug_sends(run, network, condition, code):
+    write(f"""
+    const BUG = false
+    message Ping
+    message Refusal
+    role Client {{
+      var is_refused: bool = false
+      on start {{ send Ping to Server }}
+      on Refusal {{ is_refused := true }}
+    }}
+    role Server {{
+      var busy: bool = BUG
+      on Ping {{ if {condition} {{ reply Refusal }}; busy := false }}
+    }}
+    {network}
+    invariant served {{ not Client.is_refused }}
+    model real {{}}
+    model broken {{ const BUG = true; expect served violated }}
+    """)
+    result = run("test spec.dsm")
+    assert result.exit_code == code
+    assert ("only in models that switch a bug on" in result.output) == bool(code)
+
+
 def test_a_needless_line_fails_in_a_bug_model_too(run):
     write(f"""{COUNTER}
     const BUG = false
