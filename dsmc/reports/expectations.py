@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from dsmc.analyses.simulation import Simulation
 
 _DEAD_CODE_HELP = (
-    "help: such code may wait for a fault that is not declared, or for a value outside a range;"
+    "help: such code may need an undeclared fault, a wider range or a wider `explore while`;"
     " `--no-strict` checks a half-written design"
 )
 

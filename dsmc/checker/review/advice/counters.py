@@ -75,8 +75,8 @@ def advise_on_counter(program: Program, trace: Trace, system: y.System) -> Itera
         f"`{name}` only grows in this run, until {failed_value} exceeds its range",
         variable.span,
         "if it can grow forever, a larger range only postpones the error",
-        f"if that is intended, add `explore while {bound}`; verdicts then cover only the runs within"
-        " that bound. To check liveness, guard the step that increases it instead",
+        f"unless the growth is a bug, add `explore while {bound}`; verdicts then cover only the runs"
+        " within that bound. To check liveness, guard the step that increases it instead",
     )
 
 
