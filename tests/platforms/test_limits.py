@@ -14,7 +14,7 @@ GRID = (SPECS / "grid.dsm", *UNREDUCED, "--no-minimise")
 SPILLING = """
 import os
 from dsmc.cli import entry
-from dsmc.search.native import binding, spill
+from dsmc.search.native import binding, space
 
 def spill_and_log(search, descriptor, spill_states=binding.Search.spill):
     has_room = spill_states(search, descriptor)
@@ -22,7 +22,7 @@ def spill_and_log(search, descriptor, spill_states=binding.Search.spill):
         print(os.fstat(descriptor).st_size if has_room else "failed", file=log)
     return has_room
 
-spill.LEAST_WORDS, binding.Search.spill = 1, spill_and_log
+space.LEAST_WORDS, binding.Search.spill = 1, spill_and_log
 entry()
 """
 

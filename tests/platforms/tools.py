@@ -104,7 +104,10 @@ def _list_windows_test_dependencies() -> list[str]:
     extras = _read_project()["optional-dependencies"]
     tools = [line for line in extras["dev"] if Requirement(line).name != "dsmc"]
     # pytest needs colorama only on Windows, and pip evaluates that condition for the host.
-    return [*tools, *extras["explore"], *extras["lsp"], "colorama"]
+    tools.append("colorama")
+    # Later versions have an extension module that needs bcryptprimitives.dll, which this Wine lacks.
+    tools.append("hypothesis<6.140")
+    return [*tools, *extras["explore"], *extras["lsp"]]
 
 
 def _read_project() -> dict:
