@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import json
 import os
-import resource
 import signal
 import sys
 import traceback
@@ -24,6 +23,9 @@ _FIRST = "spec first\nvar x: bool\naction flip { x := not x }\ninvariant off { n
 
 def limit_cpu(seconds: int) -> None:
     """Interrupt this process as Ctrl-C does, once it has used some CPU time."""
+    # Windows lacks this module, and the quick tests import this file there.
+    import resource  # noqa: PLC0415
+
     resource.setrlimit(resource.RLIMIT_CPU, (seconds, seconds + _GRACE))
 
     def interrupt(*_: object) -> None:
