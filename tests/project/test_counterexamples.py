@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from dsmc.checker.api import Report, check
+from dsmc.checker.doubts import apply_doubts
 from dsmc.frontend.project import Job
 from dsmc.traces.render import svg
 from tests.support import catalogue, golden
@@ -67,7 +68,8 @@ def assert_snapshots_are_current(report: Report, spec: str, model: str) -> None:
 def test_counterexamples(job: Job, request: pytest.FixtureRequest) -> None:
     spec, _, name = request.node.callspec.id.partition("-")
     report = check_once(job)
-    assert not report.surprises  # so the model itself is no test of its own: see `tiers.py`
+    # So the model itself is no test of its own: see `tiers.py`.
+    assert not apply_doubts(report).surprises
     assert not list_undeclared_names(report)
     assert not list_foreign_terms(report)
     assert_gallery_is_current(report, spec, name)

@@ -266,9 +266,7 @@ def test_without_possible_faults_nothing_is_said() -> None:
 
 def test_lossy_messages() -> None:
     """They are lost without a line that says so."""
-    (job,) = (
-        j for j in load(ROOT / "models/two_phase_commit.dsm") if j.name == "fenced_lossy_asks_once"
-    )
+    (job,) = (j for j in load(ROOT / "models/two_phase_commit.dsm") if j.name == "fenced_lossy")
     trace = check(job).result("everyone_decides").trace
     assert trace is not None
     assert texts(trace) == [
