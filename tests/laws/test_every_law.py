@@ -23,6 +23,7 @@ DISAGREEMENTS = [
     ("tolerate", "pin_with_prime"),
     ("tolerate", "tolerate_extra_property"),
     ("specialised", "empty_budget"),
+    ("kinds", "endless_channel"),
     ("pin", "observer_pin"),
     ("prove", "prove_pin"),
     ("prove", "z3_untaken_choice"),

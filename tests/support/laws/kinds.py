@@ -1,11 +1,12 @@
 """The law that "no further kinds" is true, with reductions and with a cached verdict.
 
-An interpreter visits every state, and evaluates the invariant after every assignment.
+An interpreter visits the states, and evaluates the invariant after every assignment.
 """
 
 from __future__ import annotations
 
 import dataclasses
+from itertools import islice
 
 from dsmc import Reductions
 from dsmc.base.frozen import replace
@@ -16,7 +17,7 @@ from dsmc.ir import system as y
 from dsmc.reduce.plan import at_once
 from tests.support.declared import check
 from tests.support.laws.law import AGREES, Law, differ
-from tests.support.laws.subject import ORDINARY, strip_model
+from tests.support.laws.subject import MAX_STATES, ORDINARY, strip_model
 from tests.support.oracle import Now, Oracle
 
 #: A key among the values of a state, which the interpreter carries through a step.
@@ -38,13 +39,16 @@ class _Blaming(Oracle):
 
 
 def enumerate_kinds(system, invariant):
-    """Return the kinds of all steps from a state that satisfies an invariant to one that does not."""
+    """Return the kinds of the steps that make an invariant false, and whether that is all of them.
+
+    A check can be exhaustive although the channels grow forever, so the interpreter needs a limit.
+    """
     oracle = _Blaming(system, invariant.expr)
     initial = oracle.initial()
     waiting = [state for state in initial if oracle.holds(invariant.expr, state)]
     kinds = {Kind()} if len(waiting) < len(initial) else set()
     seen = set(waiting)
-    for state in waiting:
+    for state in islice(waiting, MAX_STATES):
         if not oracle.holds(system.within, state):
             continue
         for action in system.actions:
@@ -56,7 +60,7 @@ def enumerate_kinds(system, invariant):
                 elif target not in seen:
                     seen.add(target)
                     waiting.append(target)
-    return kinds
+    return kinds, len(waiting) <= MAX_STATES
 
 
 def check_kinds(subject, rng):
@@ -74,7 +78,9 @@ def check_kinds(subject, rng):
             continue
         system = compile_job(job, (result.name,))
         (invariant,) = (prop for prop in system.properties if prop.name == result.name)
-        wrong = enumerate_kinds(system, invariant) ^ {kind for kind, _ in result.counterexamples}
+        found, is_complete = enumerate_kinds(system, invariant)
+        reported = {kind for kind, _ in result.counterexamples}
+        wrong = found ^ reported if is_complete else found - reported
         yield differ("other kinds", f"{result.name}: {wrong}") if wrong else AGREES
 
 
