@@ -103,7 +103,7 @@ def test_a_law_that_compares_nothing_fails(run_law):
     ("outcomes", "further_specs", "shortfalls"),
     [
         ([AGREES], 1, []),
-        ([skip("undecided"), AGREES], 10, ["rare skipped 10 of 20, more than 20%"]),
+        ([skip("undecided"), AGREES], 30, ["rare skipped 30 of 60, more than 20%"]),
         ([], MOST_FURTHER_SPECS, ["rare compared nothing"]),
     ],
     ids=["agrees", "skips often", "never applies"],

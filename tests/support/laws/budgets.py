@@ -76,9 +76,6 @@ def tolerate(subject, _):
     if not lines or not _is_small(lines):
         return
     data, identities = subject.run("tolerate", *list_limits()), identify_all(subject.report)
-    if "properties" not in data:
-        yield skip("the spec has a doubt")
-        return
     for profile in data["properties"]:
         name = profile["name"]
         for point in profile["points"]:

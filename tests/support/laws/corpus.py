@@ -22,6 +22,7 @@ from tests.support.generator.shapes.unmarked_ghosts import write_unmarked_ghost
 from tests.support.laws.extras import add_extras
 from tests.support.laws.subject import Spec, count_states
 from tests.support.meaning import tiny
+from tests.support.meaning.rewrites import edit_text, replace_node
 
 SIZES = Path(__file__).with_name("sizes.txt")
 _STORED = ROOT / "tests" / "data" / "laws"
@@ -132,8 +133,17 @@ def list_small_specs(name):
     sizes, specs = read_sizes(), {}
     for spec in read_specs(list_files()[name], name):
         small = resize(spec, sizes.get(spec.name, "")) if ":" in spec.name else spec
+        small = replace(small, text=_drop_replaced(small.text))
         specs.setdefault(small.text, small)
     return list(specs.values())
+
+
+def _drop_replaced(text):
+    """Remove the declarations that the only model replaces, because they would be the error D840."""
+    items = _parse(text)
+    settings = (line for item in items if isinstance(item, ast.Model) for line in item.items)
+    kinds = {type(line) for line in settings} & {ast.Faults, ast.Network, ast.Detector}
+    return edit_text(text, [replace_node(item, "") for item in items if type(item) in kinds])
 
 
 def read_sizes():

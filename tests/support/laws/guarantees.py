@@ -145,13 +145,9 @@ def _is_tabulated(subject):
 
 
 def _tabulate(subject, command):
-    """Return the rows of a table. A search that outgrows the plain one by far seldom ends.
-
-    A spec with a doubt gets no table.
-    """
+    """Return the rows of a table. A search that outgrows the plain one by far seldom ends."""
     states = 100 + 3 * subject.report.statistics.states
-    data = subject.run(command, *list_limits(states))
-    return [] if "mistakes" in data else data["rows"]
+    return subject.run(command, *list_limits(states))["rows"]
 
 
 def classify(subject, rng):

@@ -48,6 +48,10 @@ PLAIN = Options(
 ORDINARY = Options(limits=PLAIN.limits, compiler="tcc", threads=1)
 
 
+class DoubtError(Exception):
+    """A command has refused a spec for a doubt, so it claims nothing. The plain check ignores doubts."""
+
+
 @dataclass(frozen=True)
 class Spec:
     """A text with at most one model, and the texts of the files that it names, by file name."""
@@ -107,12 +111,13 @@ class Subject:
         return not (lacks_events or find_cap_topology(program).unclear_sends)
 
     def run(self, command, *flags):
-        """Return the JSON that a command prints for the spec."""
+        """Return the JSON that a command prints for the spec. Raises `DoubtError`."""
         arguments = [command, str(self.write()), "--json", *map(str, flags)]
         ran = CliRunner().invoke(main, arguments, catch_exceptions=False)
         has_only_doubts = set(re.findall(r"error\[D(\d)", ran.stderr)) == {"8"}
-        is_doubted = command in ("check", "tolerate", "classify", "cap") and has_only_doubts
-        assert ran.exit_code in (0, 1, 3) or is_doubted, ran.output
+        if ran.exit_code == 2 and has_only_doubts:
+            raise DoubtError
+        assert ran.exit_code in (0, 1, 3), ran.output
         data = json.loads(ran.stdout)
         return data[0] if isinstance(data, list) else data
 

@@ -11,8 +11,9 @@ from tests.support.laws.trial import BASELINE
 #: The largest share of specs that may be invalid or undecided.
 _MAX_UNUSABLE = 0.1
 _ANY_RULE = "any"
-#: With fewer outcomes than this, a law's share of skips may be too large by chance.
-_LEAST_SAMPLE = 20
+#: With fewer outcomes than this, a law's share of skips may be too large by chance. One spec
+#: often gives several.
+_LEAST_SAMPLE = 60
 
 
 @dataclass

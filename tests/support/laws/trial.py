@@ -13,7 +13,7 @@ from dsmc import Mistakes
 from dsmc.base.interpreter import reserve_stack
 from tests.support.laws import corpus
 from tests.support.laws.law import AGREES, skip
-from tests.support.laws.subject import Spec, omit_explanations, open_subject
+from tests.support.laws.subject import DoubtError, Spec, omit_explanations, open_subject
 from tests.support.laws.table import LAWS
 from tests.support.meaning.outcome import Outcome, describe_error, describe_rejection
 
@@ -99,6 +99,8 @@ def _record(trial, name, outcomes):
     recorded = trial.outcomes[name] = []
     try:
         recorded.extend(outcomes)
+    except DoubtError:
+        recorded.append(skip("the spec has a doubt"))
     except Exception as error:  # noqa: BLE001 - reported as a difference
         recorded.append(Outcome((describe_error("dsmc", error),)))
     trial.seconds[name] = time.process_time() - began
