@@ -400,4 +400,5 @@ def _index_senders(source: Source) -> set[Span]:
     """Return the nodes after each `from`. The test of a message's sender has their span."""
     nodes = list_syntax(Span(source, 0, len(source.text)))
     senders = (node.domain or node.name for node in nodes if isinstance(node, ast.Sender))
-    return {node.span for node in senders if node}
+    values = (node.value if isinstance(node, ast.Compared) else node for node in senders)
+    return {node.span for node in values if node}

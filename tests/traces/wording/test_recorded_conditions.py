@@ -81,6 +81,15 @@ def test_the_senders_of_a_handler_are_no_condition(explain):
     assert "`last` is" not in text
 
 
+def test_a_compared_sender_is_no_condition(explain):
+    text = explain("""message Ping
+    role A[2] { on start { send Ping to B } }
+    role B { var got: bool; process { pick a in A; receive { Ping from == a { got := true } } } }
+    invariant p { not B.got }""")
+    assert "receive Ping from A.1" in text
+    assert "`a` is true" not in text
+
+
 def test_a_quantifier_does_not_read_an_earlier_name_that_is_spelled_alike(explain):
     text = explain("""var x: map<0..1, 0..1>
     var done: bool
