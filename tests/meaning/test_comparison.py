@@ -164,3 +164,18 @@ def test_a_thread_of_several_starts_has_the_last_number():
     role A { use boot: Boot; var guard: mutex; on start {}; on In { lock guard {} } }
     role B { on start { send In to A.1 } }""")
     assert outcome.agrees, str(outcome)
+
+
+@pytest.mark.parametrize("role", ["A", "A[2]"])
+@pytest.mark.parametrize(
+    "body",
+    [
+        "g := 2; inspect(self.index)",
+        "g := 2; if self.index == 2 { g := 1 }",
+        "either { if self == A.1 { await g == 1 } } or { g := 1 }",
+    ],
+)
+def test_a_condition_on_self_takes_the_steps_that_the_manual_says(role, body):
+    outcome = compare_text(f"""var g: 0..2 = 0
+    role {role} {{ proc inspect(w: 0..2) {{ if w == 2 {{}} }}; process {{ {body} }} }}""")
+    assert outcome.agrees, str(outcome)

@@ -482,7 +482,12 @@ def is_constant(run, code, node):
     if scopes.list_names(node) & varying:
         return False
     has_self = any(isinstance(part, ast.OwnNode | ast.OtherNodes) for part in walk(node))
-    return not has_self and is_fixed(run, code, (), node)
+    return (not has_self or is_self_evident(run)) and is_fixed(run, code, (), node)
+
+
+def is_self_evident(run):
+    """Does `self` count as a constant? It does in a role of one node, unless a branch begins here."""
+    return run.node.group.count() == 1 and None not in list_labels(run.stack)
 
 
 # ---------------------------------------------------------------- procedure calls
