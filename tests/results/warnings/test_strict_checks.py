@@ -355,6 +355,63 @@ def test_a_handler_may_serve_a_message_that_only_the_bug_sends(run, network, con
     assert ("only in models that switch a bug on" in result.output) == bool(code)
 
 
+@pytest.mark.parametrize("network", ["", "network fifo"])
+@pytest.mark.parametrize(
+    ("hook", "fault", "code"),
+    [
+        ("on restart { send Refusal to Client }", "restart", 1),
+        ("on restart { if BUG { send Refusal to Client } }", "restart", 0),
+        ("", "byzantine", 1),
+    ],
+)
+def test_only_constants_excuse_a_message_that_needs_a_fault(run, network, hook, fault, code):
+    write(f"""
+    const BUG = false
+    message Ping
+    message Refusal
+    role Client {{
+      var is_refused: bool = false
+      on start {{ send Ping to Server }}
+      on Refusal {{ is_refused := true }}
+    }}
+    role Server {{
+      on Ping {{ skip }}
+      {hook}
+    }}
+    {network}
+    invariant served {{ not Client.is_refused }}
+    model real {{}}
+    model broken {{ const BUG = true; faults {{ {fault} Server at most 1 }}; expect served violated }}
+    """)
+    result = run("test spec.dsm")
+    assert result.exit_code == code
+    assert ("only in models that switch a bug on" in result.output) == bool(code)
+
+
+def test_handlers_may_serve_a_conversation_that_only_the_bug_begins(run):
+    write("""
+    const BUG = false
+    message Ping
+    message Refusal
+    message Why
+    message Reason
+    role Client {
+      var is_refused: bool = false
+      on start { send Ping to Server }
+      on Refusal { reply Why }
+      on Reason { is_refused := true }
+    }
+    role Server {
+      on Ping { if BUG { reply Refusal } }
+      on Why { reply Reason }
+    }
+    invariant served { not Client.is_refused }
+    model real {}
+    model broken { const BUG = true; expect served violated }
+    """)
+    assert run("test spec.dsm").exit_code == 0
+
+
 def test_a_needless_line_fails_in_a_bug_model_too(run):
     write(f"""{COUNTER}
     const BUG = false
