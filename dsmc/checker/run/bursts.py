@@ -18,6 +18,7 @@ from dsmc.checker.plan.query import Query, Question
 from dsmc.checker.plan.requests import Attempt, Reason
 from dsmc.checker.plan.supervisors import Deadline
 from dsmc.checker.run.context import QueryContext, RunState
+from dsmc.checker.run.costs import estimate_reducing
 from dsmc.checker.run.searching import Searcher
 from dsmc.checker.subject import Subject
 from dsmc.engine.outcome import Run
@@ -30,6 +31,10 @@ _SHARE = 1 / 32
 _LEAST_WORK = 0.4
 #: Only a burst that may end the check comes before it has done this much work.
 _START = 8.0
+#: That early burst can save little more than an analysis. So it gets at most this work, and this share of
+#: what the analysis costs more than for a small system.
+_EARLY_WORK = 0.05
+_ANALYSIS_SHARE = 1 / 2
 #: The steps of a run. An unreduced system needs many, and few runs that are too short reach a bug.
 _RUN_LENGTH = 300
 #: Random runs decide none of these. Range errors are left to the searches, since they qualify their proofs.
@@ -70,7 +75,11 @@ class Bursts:
             return None
 
         work = max(_LEAST_WORK, _SHARE * work_so_far)
-        runs = self._walk(target, wanted, _RUN_LENGTH, work)
+        seeking_work = work
+        if work_so_far < _START:
+            worthwhile = _EARLY_WORK + _ANALYSIS_SHARE * estimate_reducing(target.system)
+            seeking_work = min(work, worthwhile)
+        runs = self._walk(target, wanted, _RUN_LENGTH, seeking_work)
         if not runs:
             return None
         number = min(sorted(runs), key=lambda number: runs[number].length)

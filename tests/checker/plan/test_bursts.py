@@ -40,6 +40,15 @@ def test_a_burst_ends_the_check_before_its_first_analysis():
     assert searches[-1] == "random"
 
 
+def test_the_first_burst_costs_less_than_the_analysis_of_a_small_spec():
+    correct = DEEP.replace("< 40", "< 200")
+    attempts = list_attempts(
+        check_design(load_text(correct), replace(OPTIONS, limits=Limits(states=20_000)))
+    )
+    burst = next(entry for entry in attempts if entry.reason == "random")
+    assert 0 < burst.work < 0.2
+
+
 def test_its_run_is_minimised_and_names_its_faults():
     result = check_design(load_text(DEEP), OPTIONS).result("small")
     assert (result.steps, result.shortest) == (42, False)
