@@ -455,7 +455,7 @@ role Tx[2] {
         ("tx.read(self.index, V.1)", "tx.write(1 - self.index, V.2)", "guarantee serializable(tx)",
          "Tx.1 read V.1 from key 0"),
         ("tx.read(0, V.2)", "skip", "guarantee read_committed(tx)",
-         "Tx.1 read V.2 from key 0, which no transaction wrote."),
+         "Tx.1 read V.2 from key 0, which no transaction had written."),
         ("tx.write(self.index, V.2)", "tx.read(1 - self.index, V.2)",
          "no circular_information_flow(tx)",
          "Tx.2 read V.2 from key 0, which Tx.1 wrote"),

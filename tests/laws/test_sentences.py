@@ -39,6 +39,8 @@ SPECS = {
     "ask": WORKER % ("", "", ASKS),
     "dead": WORKER % ("", "", "on Job(n) when ON { done := true }"),
     "no handler": WORKER % ("", "", "on Job(0) { done := true }"),
+    "early read": """history tx: transactions<0..0, 0..2> = 0\nguarantee serializable(tx)
+        role A { on start { tx.begin; tx.read(0, 1); tx.write(0, 1); tx.commit } }""",
     "acks": ACKS % ("", "send Ack to W.2"),
     "update": UPDATE % "reply Stored",
     "undo": UNDO % (RETRY % ("retry", "")),
@@ -264,6 +266,11 @@ def test_a_form_without_a_checker_fails_the_law(explain, name, known, new):
 )
 def test_code_that_means_nothing_in_its_place_is_not_quoted(explain, name, text):
     assert text not in explain(name)[1].render()
+
+
+def test_a_value_that_is_written_only_after_its_read_had_no_writer(explain):
+    _, trace = explain("early read")
+    assert "A read 1 from key 0, which no transaction had written" in trace.render()
 
 
 def test_a_late_message_names_the_thread_that_sent_it(explain):

@@ -197,7 +197,7 @@ class _Reader:
                 aborted.id,
             )
         else:
-            self._problem("garbage read", node, version, "which no transaction wrote")
+            self._problem("garbage read", node, version, "which no transaction had written")
 
     def _check_own(self, node: int, version: Version, own: Sequence[Value]) -> None:
         """Check that a read returns the reader's last write of the key, if there is one."""

@@ -49,7 +49,7 @@ def test_only_the_stated_value_needs_no_write(check, form):
     assert check(SERIAL, "-g", "serializable", "--initial", "7", form=form).exit_code == 0
     result = check(SERIAL, "-g", "serializable", "--initial", "8", form=form)
     assert result.exit_code == 1
-    assert "read 7 from key 1, which no transaction wrote" in result.output
+    assert "read 7 from key 1, which no transaction had written" in result.output
 
 
 @pytest.mark.parametrize("form", FORMATS)
@@ -79,7 +79,7 @@ def test_it_replaces_the_initial_value_of_a_format(check, form):
 @pytest.mark.parametrize(
     ("text", "initial", "says"),
     [
-        ("r1=null", "0", "T1 read nil from key 1, which no transaction wrote"),
+        ("r1=null", "0", "T1 read nil from key 1, which no transaction had written"),
         ("w1=null; r1=null", "0", "holds"),
         ('w1="nil"; r1=null', "0", "garbage read"),
         ("r1=null", "nil", "holds"),

@@ -215,10 +215,10 @@ def is_dirty(history, reader, text, key, how, writer):
     return is_undone and list_events(history, reader, "read", key(), text)
 
 
-@ANOMALY("{client} read {value} from {key}, which no transaction wrote")
+@ANOMALY("{client} read {value} from {key}, which no transaction had written")
 def is_garbage(history, reader, text, key):
-    is_written = list_events(history, None, "write", key(), text)
-    return list_events(history, reader, "read", key(), text) and not is_written
+    reads = list_events(history, reader, "read", key(), text)
+    return reads and not is_before(list_events(history, None, "write", key(), text), reads[:1])
 
 
 @ANOMALY("{client} read {value} from {key}, before writing that value itself")
