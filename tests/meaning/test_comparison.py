@@ -109,6 +109,15 @@ def test_each_law_holds_and_can_fail(law, monkeypatch):
     assert "Error" not in str(outcome)
 
 
+def test_shuffled_declarations_may_number_the_threads_differently():
+    role = "role A { var m: mutex; %s; %s }"
+    locking, idle = "action locking { lock m {} }", "process {}"
+    (law,) = (law for law in LAWS if law.name == "shuffle declarations")
+    swapping = type(law)(law.name, lambda *_: role % (idle, locking), law.compare)
+    ((_, outcome),) = apply_laws(role % (locking, idle), [swapping], 0, 100)
+    assert outcome.agrees, str(outcome)
+
+
 def test_a_seed_gives_the_same_spec():
     assert generate(3) == generate(3) != generate(4)
 

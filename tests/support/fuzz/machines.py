@@ -16,7 +16,7 @@ from dsmc.backends.c.toolchain import build
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.base.frozen import replace
 from dsmc.checker.api import Report
-from dsmc.engine.outcome import SearchConfig
+from dsmc.engine.outcome import SearchConfig, WorkEdges
 from dsmc.ir.system import Temporal
 from dsmc.search.temporal.native_builder import GraphBuilder
 from tests.support.fuzz.results import Disagreement, compare_results, is_out_of_time
@@ -147,7 +147,7 @@ def _compare_runs(alone, other, configuration):
     if configuration.order == "depth":
         return  # it has other reductions and traces
     # A resumed check may skip a graph. With fingerprints, Python builds it.
-    if not other.graphs <= alone.graphs:
+    if not (other.graphs <= alone.graphs or _needs_further_graph(alone, other, configuration)):
         raise Disagreement("edges", f"nodes and edges {alone.graphs} became {other.graphs}")
     _compare_counts(alone.report, other.report)
 
@@ -158,6 +158,13 @@ def _compare_runs(alone, other, configuration):
         trace = expected.get(result.name)
         if trace and result.trace and trace.render() != result.trace.render():
             raise Disagreement("trace", f"{result.name} has another one")
+
+
+def _needs_further_graph(alone, other, configuration):
+    """A resumed search has not seen every step, and so cannot spare the graph of stuck states."""
+    before, after = (run.report.statistics.work_edges for run in (alone, other))
+    is_proof_lost = (before, after) == (WorkEdges.ACYCLIC, WorkEdges.UNKNOWN)
+    return bool(configuration.saved_states) and is_proof_lost
 
 
 def _compare_counts(expected, found):

@@ -12,12 +12,9 @@ import subprocess
 import sys
 from typing import NamedTuple
 
-from click.testing import CliRunner
-
-from dsmc.cli import main
 from dsmc.ir import system as y
 from tests.support.laws.law import AGREES, Law, differ, skip
-from tests.support.laws.subject import MAX_STATES
+from tests.support.laws.subject import MAX_STATES, invoke
 
 PASSED, FAILED, UNKNOWN = 0, 1, 3
 COMMANDS = (
@@ -114,9 +111,7 @@ def run_command(command, path):
         return ran.returncode, report
 
     limits = ["--max-states", str(20 * MAX_STATES), "--threads", "1", "--no-cache"]
-    arguments = [program, str(path), "--json", *flags, *limits]
-    ran = CliRunner().invoke(main, arguments, catch_exceptions=False)
-    assert ran.exit_code in (PASSED, FAILED, UNKNOWN), ran.output
+    ran = invoke([program, str(path), "--json", *flags, *limits])
     (report,) = json.loads(ran.stdout)
     return ran.exit_code, report
 

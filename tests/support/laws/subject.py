@@ -52,6 +52,16 @@ class DoubtError(Exception):
     """A command has refused a spec for a doubt, so it claims nothing. The plain check ignores doubts."""
 
 
+def invoke(arguments):
+    """Run a command that must come to a verdict, and return Click's result. Raises `DoubtError`."""
+    ran = CliRunner().invoke(main, arguments, catch_exceptions=False)
+    has_only_doubts = set(re.findall(r"error\[D(\d)", ran.stderr)) == {"8"}
+    if ran.exit_code == 2 and has_only_doubts:
+        raise DoubtError
+    assert ran.exit_code in (0, 1, 3), ran.output
+    return ran
+
+
 @dataclass(frozen=True)
 class Spec:
     """A text with at most one model, and the texts of the files that it names, by file name."""
@@ -112,12 +122,7 @@ class Subject:
 
     def run(self, command, *flags):
         """Return the JSON that a command prints for the spec. Raises `DoubtError`."""
-        arguments = [command, str(self.write()), "--json", *map(str, flags)]
-        ran = CliRunner().invoke(main, arguments, catch_exceptions=False)
-        has_only_doubts = set(re.findall(r"error\[D(\d)", ran.stderr)) == {"8"}
-        if ran.exit_code == 2 and has_only_doubts:
-            raise DoubtError
-        assert ran.exit_code in (0, 1, 3), ran.output
+        ran = invoke([command, str(self.write()), "--json", *map(str, flags)])
         data = json.loads(ran.stdout)
         return data[0] if isinstance(data, list) else data
 

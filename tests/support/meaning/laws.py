@@ -96,17 +96,24 @@ def _has_threads(of):
     return any(isinstance(items[0], t.NodeId) for items in pairs)
 
 
-def _project(old, new):
+def _project(old, new, omitted=(".at", ".finished")):
     """Return both graphs with the original variables, except those that hold numbers of threads."""
     names = {name for valuation in old.graph.initial for name, _ in valuation}
     threaded = (v.short_name for v in old.system.variables if _has_threads(v.type))
-    ends = (".at", ".finished", *(f".{name}" for name in threaded))
+    ends = (*omitted, *(f".{name}" for name in threaded))
     kept = {name for name in names if not f".{name}".endswith(ends)}
 
     def project(valuation):
         return frozenset(entry for entry in valuation if entry[0] in kept)
 
     return map_valuations(old.graph, project), map_valuations(new.graph, project)
+
+
+def _keep_behaviour_but_thread_numbers(old, new):
+    """An action or a handler that waits is a thread, and threads are numbered in the order of their code."""
+    yield from _keep_verdicts(old, new)
+    graphs = _project(old, new, omitted=())
+    yield from compare_graphs(dict(zip(("the spec", "the rewritten spec"), graphs, strict=True)))
 
 
 def _keep_valuations(old, new):
@@ -155,7 +162,11 @@ LAWS = (
     Law("select a property", lambda subject, _: subject.text, _select_each),
     Law("allow more faults", _on_text(rewrites.allow_more_faults), _keep_runs, may_reject=True),
     Law("reverse parameters", _on_text(rewrites.reverse_parameters), _keep_behaviour),
-    Law("shuffle declarations", _on_text(rewrites.shuffle_declarations), _keep_behaviour),
+    Law(
+        "shuffle declarations",
+        _on_text(rewrites.shuffle_declarations),
+        _keep_behaviour_but_thread_numbers,
+    ),
     Law("rename locals", _on_text(rewrites.rename_locals), _keep_behaviour, may_reject=True),
     Law(
         "reuse a generated name", _name_like_generated, _keep_verdicts_by_any_name, may_reject=True
