@@ -31,8 +31,8 @@ _SHARE = 1 / 32
 _LEAST_WORK = 0.4
 #: Only a burst that may end the check comes before it has done this much work.
 _START = 8.0
-#: That early burst can save little more than an analysis. So it gets at most this work, and this share of
-#: what the analysis costs more than for a small system.
+#: That early burst can save little more than an analysis. So it seeks a bug for at most this work,
+#: plus this share of what the analysis costs beyond that of a small system.
 _EARLY_WORK = 0.05
 _ANALYSIS_SHARE = 1 / 2
 #: The steps of a run. An unreduced system needs many, and few runs that are too short reach a bug.
