@@ -112,8 +112,10 @@ def _project(old, new, omitted=(".at", ".finished")):
 def _keep_behaviour_but_thread_numbers(old, new):
     """An action or a handler that waits is a thread, and threads are numbered in the order of their code."""
     yield from _keep_verdicts(old, new)
-    graphs = _project(old, new, omitted=())
-    yield from compare_graphs(dict(zip(("the spec", "the rewritten spec"), graphs, strict=True)))
+    before, after = old.graph, new.graph
+    if any(_has_threads(variable.type) for variable in old.system.variables):
+        before, after = _project(old, new, omitted=())
+    yield from compare_graphs({"the spec": before, "the rewritten spec": after})
 
 
 def _keep_valuations(old, new):
