@@ -15,28 +15,20 @@ from dsmc.base.diagnostics import Diagnostic
 from dsmc.base.frozen import replace
 from dsmc.checker.coverage.antecedents import has_premise
 from dsmc.checker.expectations import is_accepted
-from dsmc.checker.nested import CheckContext, CheckPurpose, run_nested
+from dsmc.checker.nested import CheckContext
 from dsmc.checker.options import Report
 from dsmc.checker.plan import schedule
 from dsmc.checker.results import Result
-from dsmc.checker.review.antecedents import replace_vacuity
-from dsmc.checker.review.needs import add_vacuous_guarantees
-from dsmc.checker.strategies.explicit import ProgramVariant, list_holding
+from dsmc.checker.review.restating import never_rests, replace_vacuity, restate
+from dsmc.checker.strategies.explicit import list_holding
 from dsmc.checker.strategies.stuck.search import StuckAnswer, StuckQuestion, find_stuck_states
-from dsmc.checker.verdicts import (
-    add_vacuity,
-    add_vacuity_doubts,
-    build_results,
-    find_named_result,
-    judge_unsettled,
-)
+from dsmc.checker.verdicts import build_results, find_named_result, judge_unsettled
 from dsmc.engine.outcome import Verdict
 from dsmc.engine.stop import RESUMABLE, Cause, cause_of
 from dsmc.frontend.guarantees import list_properties
 from dsmc.frontend.readings import StatedReading
-from dsmc.frontend.variants import JobVariant, restate_progress
+from dsmc.frontend.variants import JobVariant
 from dsmc.ir.history import ProgressForm, Promise
-from dsmc.ir.protocol import Program
 
 #: A sentence names this many of the steps that repeat.
 _STEPS_SHOWN = 3
@@ -93,12 +85,12 @@ def decide_stuck_states(
         failure, is_endless = answers[name]
         if failure and failure.verdict is Verdict.VIOLATED and failure.steps is None:
             failure = replace(failure, hint=f"if it need not stay true, write `{stated.statement}`")
-        results.append(failure or at_rest)
-        if failure is None and (is_endless or _never_rests(at_rest)):
+        if failure is None and (is_endless or never_rests(at_rest)):
             retrying.append(name)
         is_decided = failure is None or failure.verdict is Verdict.VIOLATED
         if is_decided and not report.has_ended_early:
             report = _revise_vacuity(check, variant, report, at_rest)
+        results.append(failure or find_named_result(report, name))
     if retrying:
         text = f"{', '.join(retrying)}: never stuck; retries are assumed to succeed in the end"
         report = replace(report, notes=(*report.notes, Caveat(CaveatKind.ASSUMPTION, text)))
@@ -172,11 +164,6 @@ def _list(titles: Sequence[str]) -> str:
     return text
 
 
-def _never_rests(result: Result) -> bool:
-    """Return whether a property holds vacuously because no run comes to rest after its events."""
-    return result.vacuity is not None and result.vacuity.never_rests
-
-
 def _revise_vacuity(
     check: CheckContext, variant: JobVariant, report: Report, at_rest: Result
 ) -> Report:
@@ -185,19 +172,6 @@ def _revise_vacuity(
     if at_rest.vacuity_doubt and not (is_guarantee or has_premise(at_rest.prop)):
         # The only doubt was whether some run comes to rest.
         return replace_vacuity(report, [replace(at_rest, vacuity_doubt="")])
-    if not _never_rests(at_rest):
-        return report
-
-    def restate(program: Program) -> Program:
-        program = variant.rewrite(program) if variant.rewrite else program
-        return restate_progress(ProgressForm.NEVER_STUCK, program)
-
-    guarantees = [replace(p, progress=ProgressForm.NEVER_STUCK) for p in variant.guarantees]
-    stricter = JobVariant(variant.job, (at_rest.name,), tuple(guarantees), restate)
-    compiled = ProgramVariant.compile(stricter, add_vacuous_guarantees)
-    restated = find_named_result(run_nested(check, compiled, CheckPurpose.VACUITY), at_rest.name)
-    if restated.verdict is Verdict.UNKNOWN:
-        return report
-    revised = add_vacuity([at_rest], {at_rest.name: restated.vacuity})
-    revised = add_vacuity_doubts(revised, {at_rest.name: restated.vacuity_doubt})
-    return replace_vacuity(report, revised)
+    if never_rests(at_rest):
+        return restate(check, variant, report, at_rest)
+    return report
