@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
+from functools import partial
 from typing import NamedTuple, Protocol
 
 from dsmc.base.frozen import Frozen
@@ -21,6 +22,8 @@ from dsmc.engine.liveness.state_graph import Edge, Graph
 #
 # * A node is stuck only if a real run reaches it, and neither copies nor unexpanded nodes offer a way out.
 # * No node is stuck only if every one has a way out without copies.
+# * A condition can be made true *for good* only if, besides, no cycle of work and copies has it both true and
+#   false. A way out leaves the further copies in flight, and to receive them is work too.
 
 
 class EdgeLabels(NamedTuple):
@@ -54,6 +57,9 @@ class GraphAnswer(NamedTuple):
     unsettled_loop: list[int]
     #: Whether the graph shows a way from every expanded node to one in which the condition stays true.
     can_always_settle: bool
+    #: Whether the graph has copies, and a cycle of work and copies on which the condition is true and false.
+    #: `can_always_settle` then proves nothing, since a real state may have more copies than its node.
+    may_alternate: bool
     #: Kinds of message without whose invented copies no run reaches a node that lacks a way out.
     misleading: frozenset[str] = frozenset()
 
@@ -72,6 +78,7 @@ def analyse_goals(
         suspect_path=_choose_shortest(answer.suspect_path for answer in answers),
         unsettled_loop=_choose_shortest(answer.unsettled_loop for answer in answers),
         can_always_settle=all(answer.can_always_settle for answer in answers),
+        may_alternate=any(answer.may_alternate for answer in answers),
         misleading=frozenset(kind for answer in answers for kind in answer.misleading),
     )
 
@@ -95,6 +102,10 @@ def _analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) 
     settled = ~paths.find_ancestors(false, labels.work)
     settling = paths.find_ancestors(settled & expanded, labels.work)
     unsettled = ~paths.find_ancestors(settling | paths.unexpanded, labels.work)
+
+    # Without copies the graph is exact, so a cycle does no harm if work can leave it.
+    follow_all_work = partial(paths.find_ancestors, labels=labels.work | labels.copies)
+    may_alternate = bool(labels.copies) and can_alternate(~false, false, follow_all_work)
     return GraphAnswer(
         stuck_path=paths.find_path(stuck, labels.real),
         can_always_escape=not doubtful,
@@ -104,8 +115,25 @@ def _analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) 
         suspect_path=paths.find_path(hopeless_loops, labels.real),
         unsettled_loop=find_loop(paths, unsettled, labels.work),
         can_always_settle=not (expanded & ~settling),
+        may_alternate=may_alternate,
         misleading=_find_misleading(paths, doubtful, labels.presumed),
     )
+
+
+def can_alternate(
+    first: NodeSet, second: NodeSet, find_ancestors: Callable[[NodeSet], NodeSet]
+) -> bool:
+    """Return whether some strongly connected component has a node of each of two sets.
+
+    It drops the nodes of each set that do not lead to the other one, until none is left or all do.
+    """
+    while first:
+        second &= find_ancestors(first)
+        returning = first & find_ancestors(second)
+        if returning == first:
+            return True
+        first = returning
+    return False
 
 
 def _find_misleading(

@@ -30,8 +30,8 @@ from tests.support.oracle import Now, Oracle
 
 #: The upper graph runs each step with this many copies, to tell taking one from dropping them all.
 _PLENTY = 6
-#: In the lower graph, this many copies stand for at least as many.
-_PILE = 3
+#: In the lower and the counted graph, this many copies stand for at least as many.
+PILE = 3
 
 
 class Edge(NamedTuple):
@@ -90,7 +90,16 @@ def build_lower(system, limit):
     """Return a graph whose fair runs are real. It expands at most `limit` states."""
 
     def list_counts(_bag, before, after):
-        return () if before == _PILE > after else (min(after, _PILE),)
+        return () if before == PILE > after else (min(after, PILE),)
+
+    return _explore(system, limit, list_counts)
+
+
+def build_counted(system, limit):
+    """Return the lower graph, with the steps that take from a pile. These may leave a pile or not."""
+
+    def list_counts(_bag, before, after):
+        return (after, PILE) if before == PILE == after + 1 else (min(after, PILE),)
 
     return _explore(system, limit, list_counts)
 
@@ -100,7 +109,7 @@ def list_bounded(lower):
     system = lower.oracle.system
     bags = {n for n, variable in enumerate(system.variables) if variable.name in system.channels}
     for state in lower.states:
-        bags = {bag for bag in bags if max(Counter(state[bag]).values(), default=0) < _PILE}
+        bags = {bag for bag in bags if max(Counter(state[bag]).values(), default=0) < PILE}
     return frozenset(bags)
 
 

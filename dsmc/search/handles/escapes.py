@@ -18,12 +18,14 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from itertools import compress
 
 from dsmc.backends.symbolic.paths import UnsupportedError
 from dsmc.base.limits import poll, polled
 from dsmc.base.work import add_work, is_out_of_work
-from dsmc.engine.stuck import NodeSet
+from dsmc.engine.stuck import NodeSet, can_alternate
+from dsmc.ir import expr as x
 from dsmc.ir import system as y
 from dsmc.search.handles.space import HandleSpace
 from dsmc.search.native.binding.work_graph import EdgeKind, WorkGraph
@@ -70,15 +72,29 @@ class CompiledEscapes:
 
     def _find_good(self, question: Question) -> NodeSet:
         graph = self._graph
-        number = next(
-            number
-            for number, prop in enumerate(self._system.properties)
-            if isinstance(prop, y.Invariant) and prop.expr == question.goal
-        )
-        may_fail = graph.select_violations(number)
+        may_fail = self._select_violations(question.goal)
         if question.for_good:
             may_fail = graph.find_ancestors(may_fail, (EdgeKind.GROUP, EdgeKind.PARTIAL_WORK))
         return graph.find_sure_ancestors(~may_fail)
+
+    def may_alternate(self, goal: x.Expr) -> bool:
+        """Return False only if no cycle makes a goal true and false. Its negation must be an invariant too.
+
+        C labels the receipts of merged copies as faults, so the cycles may have any fault.
+        """
+        may_hold = self._select_violations(x.negation(goal))
+        may_fail = self._select_violations(goal)
+        follow_edges = partial(self._graph.find_ancestors, kinds=list(EdgeKind))
+        return can_alternate(may_hold, may_fail, follow_edges)
+
+    def _select_violations(self, condition: x.Expr) -> NodeSet:
+        """Return the nodes in which the condition of an invariant is false for some values."""
+        number = next(
+            number
+            for number, prop in enumerate(self._system.properties)
+            if isinstance(prop, y.Invariant) and prop.expr == condition
+        )
+        return self._graph.select_violations(number)
 
     def _decode(self, nodes: Iterable[int]) -> list[Place] | None:
         """Return the states of some nodes in Python's form, or None if the work runs out."""

@@ -43,7 +43,7 @@ FAULTS = {
     ),
     "fresh messages: old messages let the condition settle": Fault(
         f"{_TESTS}test_old_messages_must_not_keep_a_condition_turning_false[echo-in Python]",
-        Edit(_PROOF, "return not _can_alternate(paths, calm, failing, work)", "return True"),
+        Edit(_PROOF, "return not can_alternate(", "return True or can_alternate("),
     ),
     "fresh messages: the graph is complete": Fault(
         f"{_HIDDEN}[a range error]",

@@ -12,6 +12,8 @@ _GRAPH = "checker.strategies.stuck.state_graph"
 _MONITORED = "checker.strategies.stuck.monitored"
 _MERGING = "reduce.protocol.stuck"
 _MERGING_TESTS = "properties/stuck/test_merged_steps.py::"
+_COPIES = "properties/stuck/test_merged_copies.py::"
+_FOLLOWS = f"{_COPIES}test_a_method_follows_the_copies"
 _SAME_WAYS_OUT = f"{_MERGING_TESTS}test_the_graphs_have_the_same_ways_out"
 
 FAULTS = {
@@ -51,7 +53,34 @@ FAULTS = {
     ),
     "stuck: a condition settles within the bound": Fault(
         "properties/stuck/test_properties_at_rest.py::test_leaving_the_bound_does_not_settle_a_condition",
-        Edit(_GRAPH, "if must_settle and", "if False and"),
+        Edit(_GRAPH, "if must_settle and not (", "if False and not ("),
+    ),
+    "stuck: a condition stays true while copies arrive": Fault(
+        f"{_COPIES}test_a_livelock_of_merged_messages_does_not_pass[storm]",
+        Edit(_GRAPH, "and shown.may_alternate", "and False"),
+    ),
+    "stuck: a subsystem's part stays true while copies arrive": Fault(
+        f"{_FOLLOWS}[subsystems]", Edit(_MONITORED, "and shown.may_alternate", "and False")
+    ),
+    "stuck: wide values stay true while copies arrive": Fault(
+        f"{_FOLLOWS}[symbolic state graph]",
+        Skip("checker.strategies.stuck.regions", "_Examination._may_alternate", "False"),
+    ),
+    "stuck: wide values in C stay true while copies arrive": Fault(
+        f"{_FOLLOWS}[symbolic state graph in C]",
+        Skip("search.handles.escapes", "CompiledEscapes.may_alternate", "False"),
+    ),
+    "stuck: fresh messages follow the copies that are no facts": Fault(
+        f"{_COPIES}test_fresh_messages_follow_the_copies_in_an_exact_channel",
+        Edit("checker.strategies.stuck.fresh", "duplicates if is_merged else []", "[]"),
+    ),
+    "stuck: a restated property stays restated": Fault(
+        "properties/stuck/test_restated_properties.py::test_a_premise_that_is_reached[resends]",
+        Skip("checker.review.restating", "apply_restatements", "system"),
+    ),
+    "stuck: a review restates a property that it finds never at rest": Fault(
+        "properties/stuck/test_restated_properties.py::test_a_premise_that_is_reached[pings]",
+        Edit("checker.review.antecedents", "if not restless:", "if True:"),
     ),
     "stuck: a subsystem keeps its part true": Fault(
         f"{_SUBSYSTEMS}test_a_stuck_state_is_still_found[in turn]",

@@ -60,7 +60,13 @@ _RARE_SHAPES = {
     69: "altered numbers",
     3: "announcements",
 }
-_ENDLESS_SHAPES = {46: "call chain", 66: "resent stages", 96: "resent stages"}
+_ENDLESS_SHAPES = {
+    26: "storms",
+    46: "call chain",
+    66: "resent stages",
+    76: "storms",
+    96: "resent stages",
+}
 
 
 def read_specs(path, label=None):

@@ -53,7 +53,7 @@ def decide_by_interpreter(path):
 
 def has_backlogs(system, text):
     """Return whether a spec is of a shape with unbounded channels, which `decide_by_backlogs` understands."""
-    is_unbounded = system.name in ("endless_retries", "sent_once")
+    is_unbounded = system.name in ("endless_retries", "sent_once", "storms")
     return is_unbounded and backlogs.applies(system) and "fail" not in text
 
 

@@ -21,7 +21,7 @@ from dsmc.checker.strategies.stuck.region_cases import (
     prepare_case,
     report_graph,
 )
-from dsmc.checker.strategies.stuck.region_graphs import GraphRequest, search_within_budget
+from dsmc.checker.strategies.stuck.region_graphs import search_within_budget
 from dsmc.engine.liveness.properties import list_predicates
 from dsmc.engine.outcome import SearchConfig
 from dsmc.ir import expr as x
@@ -47,7 +47,7 @@ class CompiledRegions(Method):
         if task.check.options.engine == "python":
             return None
         case = prepare_case(task, self._narrow, reduces=True)
-        if not _may_compile(case.request):
+        if not _may_compile(case):
             return None
         try:
             return _examine(case)
@@ -55,11 +55,11 @@ class CompiledRegions(Method):
             return None
 
 
-def _may_compile(request: GraphRequest) -> bool:
+def _may_compile(case: Case) -> bool:
     """C tells work by the kind of an action, and records no edges for a bound or a delay step."""
-    system = request.machine.system
+    system = case.request.machine.system
     by_kind = [n for n, action in enumerate(system.actions) if action.origin.kind.is_work]
-    if by_kind != request.list_work() or len(list_predicates(system)) > MOST_GOALS:
+    if by_kind != case.request.list_work() or len(_list_conditions(case)) > MOST_GOALS:
         return False
     return system.within == x.TRUE and find_delay(system) is None
 
@@ -67,7 +67,7 @@ def _may_compile(request: GraphRequest) -> bool:
 def _examine(case: Case) -> Findings:
     """Search the states, and judge each property if they are complete. Raises if C declines the system."""
     check = case.task.check
-    machine = case.request.machine.for_system(_restate_goals(case.request.machine.system))
+    machine = case.request.machine.for_system(_restate_goals(case))
     request = case.request._replace(machine=machine)
     space = HandleSpace(
         machine,
@@ -95,13 +95,29 @@ def _prove(case: Case, escapes: CompiledEscapes, prop: y.Temporal) -> Outcome:
         solution = escapes.solve(question)
         if solution is None or not solution.is_proof:
             return Outcome(doubt=Doubt.NO_WAY_OUT)
+        if _must_follow_copies(case) and escapes.may_alternate(question.goal):
+            return Outcome(doubt=Doubt.UNSETTLED)
         solutions.append(solution)
     return claim_proof(escapes.edges, solutions, Loops(can_fail_forever=escapes.may_loop()))
 
 
-def _restate_goals(system: y.System) -> y.System:
-    """Return the system with an invariant for each goal, since C evaluates no temporal property."""
-    predicates = enumerate(list_predicates(system))
-    goals = [y.Invariant(own(f"goal {number}"), condition) for number, condition in predicates]
+def _must_follow_copies(case: Case) -> bool:
+    """Return whether the goals have to stay true, although merged copies may still arrive."""
+    return case.task.question.reports_loops and bool(case.request.list_copies())
+
+
+def _list_conditions(case: Case) -> list[x.Expr]:
+    """Return the goals. C only finds where a condition may be false, so their negations may be needed too."""
+    goals = list(list_predicates(case.request.machine.system))
+    if _must_follow_copies(case):
+        return goals + [x.negation(goal) for goal in goals]
+    return goals
+
+
+def _restate_goals(case: Case) -> y.System:
+    """Return the system with an invariant for each condition, since C evaluates no temporal property."""
+    system = case.request.machine.system
+    numbered = enumerate(_list_conditions(case))
+    goals = [y.Invariant(own(f"goal {number}"), condition) for number, condition in numbered]
     others = [prop for prop in system.properties if not isinstance(prop, y.Temporal)]
     return replace(system, properties=(*goals, *others))

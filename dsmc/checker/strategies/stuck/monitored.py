@@ -10,6 +10,7 @@ one, provided that:
    find a way out by ignoring one;
 2. the monitor accepts a history only if its observer does, which `reduce.monitors.rewrite` requires of all;
 3. work can make the monitor's condition true for good (`_can_settle`), so that the observer's stays true too.
+   For the extra property of `quiescent`, no receipts of merged copies may keep making it false (`_judge`).
 
 A monitor may reject a correct history, so this graph gives no counterexample.
 The argument is in docs/design/stuck-states.md.
@@ -67,7 +68,9 @@ class MonitoredGraph(Method):
         searched = search_reduced(graphs, task)
         audit = Audit(system, list_switches(smaller.applied), PendingClaims(), (smaller,))
         searched = searched._replace(audits=(audit, *searched.audits))
-        outcomes = {name: _judge(name, searched.found, self.refines_counts) for name in task.names}
+        outcomes = {
+            name: _judge(task, name, searched.found, self.refines_counts) for name in task.names
+        }
         return searched.report(outcomes)
 
     def _shrink(self, system: y.System, allowed: Reductions) -> Reduced | None:
@@ -89,10 +92,14 @@ def reduce_with_monitors(system: y.System, allowed: Reductions, switch: str) -> 
     return part if switch in list_switches(part.applied) else None
 
 
-def _judge(name: str, found: GraphResult, refines_counts: bool) -> Outcome:
+def _judge(task: Task, name: str, found: GraphResult, refines_counts: bool) -> Outcome:
     shown = found.answers[name]
+    # A way out can leave further copies in flight, but a claim about all later work has to receive them.
+    is_upset_by_copies = task.question.must_settle(name) and shown.may_alternate
+    is_proved = _can_settle(shown) and not is_upset_by_copies
+
     loops = None
-    if found.statistics.complete and _can_settle(shown):
+    if found.statistics.complete and is_proved:
         loops = Loops(can_fail_forever=shown.can_fail_forever)
     elif shown.stuck_path and shown.failing_loop:
         # The whole graph may be too large to reach this loop, which deserves a warning.
@@ -102,7 +109,7 @@ def _judge(name: str, found: GraphResult, refines_counts: bool) -> Outcome:
         misleading=shown.misleading,
         needs_counts=refines_counts and not shown.can_always_escape,
     )
-    return Outcome(is_proved=_can_settle(shown), refinement=refinement, loops=loops)
+    return Outcome(is_proved=is_proved, refinement=refinement, loops=loops)
 
 
 def _can_settle(answer: GraphAnswer) -> bool:

@@ -58,7 +58,8 @@ def prepare_case(task: Task, narrow: int, *, reduces: bool) -> Case:
 
     machine = subject.machine.for_system(part.system)
     work_names = {name for name, kind in classes.items() if kind is StepClass.WORK}
-    request = GraphRequest(task.check, part, machine, work_names, narrow)
+    copy_names = {name for name, kind in classes.items() if kind is StepClass.COPY}
+    request = GraphRequest(task.check, part, machine, work_names, copy_names, narrow)
     return Case(task, subject, labelled, request, audit)
 
 

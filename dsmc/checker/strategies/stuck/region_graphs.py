@@ -43,8 +43,9 @@ class GraphRequest(NamedTuple):
     #: The system with the reductions in it, and its machine.
     part: Reduced
     machine: PythonMachine
-    #: The names of the labelled actions that are work.
+    #: The names of the labelled actions that are work, and of those that receive a merged copy.
     work_names: Collection[str]
+    copy_names: Collection[str]
     #: A choice among more integers than this becomes an unknown.
     narrow: int
 
@@ -52,6 +53,11 @@ class GraphRequest(NamedTuple):
         """Return the numbers of the actions that are work."""
         actions = enumerate(self.machine.system.actions)
         return [number for number, action in actions if get_label(action) in self.work_names]
+
+    def list_copies(self) -> list[int]:
+        """Return the numbers of the actions that receive a message and leave a copy of it in flight."""
+        actions = enumerate(self.machine.system.actions)
+        return [number for number, action in actions if get_label(action) in self.copy_names]
 
     def make_goal(self) -> Goal:
         """Return the goal of a search that visits every state, and decides nothing."""

@@ -8,5 +8,6 @@ Being good is a fact about single concrete states, so it does not matter which r
 a set of states has the initial ones, is closed under all steps, and has only good values, no state is stuck.
 
 Start with `solving`. It takes the states of `forward`, follows their `edges` `backward`, and turns to `ranks`
-if that does not end. `settled` finds where a condition stays true, and `audit` tests a finished proof.
+if that does not end. `settled` finds where a condition stays true, `alternation` tests whether merged copies
+can keep making it false, and `audit` tests a finished proof.
 """

@@ -45,6 +45,7 @@ from tests.support.generator.shapes import (
     services,
     steps,
     stores,
+    storms,
     tallies,
     throws,
     timing,
@@ -176,6 +177,7 @@ SHAPES = {
         convergence.write_convergence, 3, mixes=((),), is_unbounded=True, additions=0.2
     ),
     "sent once": Shape(sent_once.write_sent_once, 2, mixes=((),), is_unbounded=True, additions=0.2),
+    "storms": Shape(storms.write_storm, 0, mixes=((),), is_unbounded=True, additions=0.2),
     "lock": Shape(memory.write_lock, 5, mixes=(("temporal",), ("temporal",), ("safety",))),
     "stages": Shape(memory.write_stages, 6, solver=0.4),
     "interruptions": Shape(
