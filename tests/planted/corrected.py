@@ -21,6 +21,12 @@ CORRECTED_CONDITIONS = (
     "symbolic: a guarantee is refused with its probe",
     "widening: every history is judged",
     "widening: no alarm stays open",
+    "stuck: a condition stays true while copies arrive",
+    "stuck: a subsystem's part stays true while copies arrive",
+    "stuck: wide values stay true while copies arrive",
+    "stuck: wide values in C stay true while copies arrive",
+    "stuck: a restated property stays restated",
+    "stuck: a review restates a property that it finds never at rest",
 )
 
 _UNSEEN = "guarantees/test_unseen_events.py"
