@@ -3,8 +3,10 @@
 Example: a hold-back buffer is scanned only once, with `for c in held { if ready(c) { … } }`. That delivers
 everything if the ascending order happens to be the causal one, but a hash set promises no order.
 
-A loop is suspected if its iterations may not commute. A search of the program in which such loops take any
-order then shows whether that matters. A design may mean a sorted set, so `allow` can accept the doubt.
+Iterations that commute lead to the same final state, but a thread or a fault also shows the states between
+them. So only a loop within one uninterrupted step is excused for that. A search of the program in which all
+other loops take any order then shows whether they matter.
+A design may mean a sorted set, so `allow` can accept the doubt.
 """
 
 from __future__ import annotations
@@ -29,6 +31,7 @@ from dsmc.frontend.variants import derive
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import default
 from dsmc.ir.fresh import code_of
 from dsmc.ir.names import own
 from dsmc.ir.ops import Op
@@ -45,10 +48,9 @@ def suspect_loops(job: Job, system: System | None) -> list[Suspect]:
 
 
 def check_set_order(job: Job, system: System | None = None) -> Iterator[Diagnostic]:
-    """Report each of the user's loops over a set whose iterations may not commute.
+    """Report each of the user's loops over a set, unless it is one step and its iterations commute.
 
     `system` is the lowered program, in which sends, events and local variables have become assignments.
-    A thread's loop is no loop there, so it is judged as it was written.
     """
     program = unchosen(job)
     loops = _group_loops(code_of(program))
@@ -60,12 +62,14 @@ def check_set_order(job: Job, system: System | None = None) -> Iterator[Diagnost
 
     system = system or derive(job).system
     lowered = _group_loops((system.init, *(action.body for action in system.actions)))
+    in_threads = _find_loops_of_several_steps(program)
     for span in spans:
-        copies = lowered.get(span) or _list_copies_in_threads(program, span)
-        if _has_commuting_events(loops[span][0]):
+        copies = lowered.get(span, [])
+        if all(map(_has_commuting_events, loops[span])):
             copies = [_ignore_histories(loop, system) for loop in copies]
-        # A fault adds copies that end early. Any order matters there, so all copies must agree.
-        if copies and all(clash(loop, system.functions_by_name) is not None for loop in copies):
+        # A fault adds a copy that ends early. Its jump is a clash, since it leaves a prefix of the order.
+        may_clash = any(clash(loop, system.functions_by_name) is not None for loop in copies)
+        if may_clash or span in in_threads:
             yield Diagnostic(
                 "D881",
                 "a verdict may rely on the order in which this loop visits a set",
@@ -79,11 +83,13 @@ def check_set_order(job: Job, system: System | None = None) -> Iterator[Diagnost
 def _has_commuting_events(loop: s.For) -> bool:
     """Return whether a loop has events, and no guarantee can tell the order of the iterations from them.
 
-    That is so if they only apply updates, or only read and write the key that the loop is at.
+    That is so if they only apply updates, or only read and write the key that the loop is at. A procedure,
+    or the handler of a synchronous message, could record others.
     """
     statements = list(s.walk(loop.body))
     events = [statement for statement in statements if isinstance(statement, s.Event)]
-    if not events or any(isinstance(statement, s.CallProc) for statement in statements):
+    may_run_other_code = any(isinstance(st, s.CallProc | s.Send | s.Broadcast) for st in statements)
+    if not events or may_run_other_code:
         return False
     key = x.Local(loop.name, loop.type)
 
@@ -123,8 +129,9 @@ def _free_order(spans: frozenset[Span], program: Program) -> Program:
             rest = x.Apply(Op.BAG_REMOVE, (left, element), left.type)
 
         take = (s.Pick(loop.name, loop.type, left), s.SetLocal(name, left.type, rest))
-        turn = own(f"turn {loop.span.start}")
-        freed = replace(loop, name=turn, domain=left, body=(*take, *loop.body))
+        # A `for` would keep an order of its own in the state of a thread, which rules out symmetry.
+        has_more = x.negation(x.equal(left, default(left.type)))
+        freed = s.While(has_more, (*take, *loop.body)).at(loop.span)
         return (s.SetLocal(name, left.type, elements), freed)
 
     return map_all(program, lambda block: rewrite_block(block, free))
@@ -135,10 +142,14 @@ def _is_written_by_user(loop: Span) -> bool:
     return not is_prelude(loop.source) and isinstance(find_statement(loop), ast.ForStatement)
 
 
-def _list_copies_in_threads(program: Program, span: Span) -> list[s.For]:
-    """Return the copies of a loop in threads, with the procedures that it calls inlined."""
+def _find_loops_of_several_steps(program: Program) -> set[Span]:
+    """Return the places of the loops that a thread runs outside `atomic`, also through a procedure."""
+
+    def drop_atomic(statement: s.Statement) -> s.Block:
+        return () if isinstance(statement, s.Atomic) else (statement,)
+
     threads = (routine.body for routine in Routines(program).all if not routine.is_atomic)
-    return _group_loops(threads).get(span, [])
+    return set(_group_loops(rewrite_block(body, drop_atomic) for body in threads))
 
 
 def _group_loops(blocks: Iterable[s.Block]) -> dict[Span, list[s.For]]:

@@ -37,8 +37,18 @@ def list_restarting(program: Program) -> set[t.Role | None]:
     return {fault.role for fault in program.faults if fault.name in _RESTARTING}
 
 
-def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
-    """Warn if a fault would affect the code of `start`, were that a step."""
+def check_starts(program: Program, written: Program) -> Iterator[Suspect]:
+    """Warn if a fault would affect the code of a `start`, were that a step.
+
+    A violation may need faults in several roles, so all suspects have one safe form.
+    """
+    suspects = {code.role: found for code in program.codes if (found := _suspect(program, code))}
+    codes = tuple(_defer_start(code) if code.role in suspects else code for code in written.codes)
+    for suspect in suspects.values():
+        yield replace(suspect, safe_form=partial(replace, codes=codes))
+
+
+def _suspect(program: Program, code: RoleCode) -> Suspect | None:
     start = tuple(statement for block in code.start for statement in block)
     sends = [st for st in s.walk(start) if isinstance(st, s.Send | s.Broadcast)]
     labels = {fault.label for fault in program.faults if fault.name in THROWING}
@@ -55,7 +65,7 @@ def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[
     if own_faults & {*STOPPING, SLOW} and checks_progress(program):
         spared += sends
     if not spared:
-        return
+        return None
 
     effect = "never throws" if never_throwing else "always sent in full"
     warning = Diagnostic(
@@ -65,10 +75,7 @@ def check_start(program: Program, code: RoleCode, written: Program) -> Iterator[
         f"{effect}, as part of the initial state",
         "write `on start { … }` to make it a step that faults can affect",
     )
-    codes = tuple(_defer_start(c) if c.role == code.role else c for c in written.codes)
-    yield Suspect(
-        warning, safe_form=partial(replace, codes=codes), needs_fault=True, likely=is_likely
-    )
+    return Suspect(warning, needs_fault=True, likely=is_likely)
 
 
 def _defer_start(code: RoleCode) -> RoleCode:

@@ -5,7 +5,7 @@ hook that waits gets a thread of its own, and each thread is a session. So `read
 the read misses the write.
 
 Only two declared processes are clearly meant to be separate, so every other pair of threads is suspected.
-A search of the program with one session for each node then shows whether it matters.
+A search of the program in which any operations of a node may share a session then shows whether it matters.
 """
 
 from __future__ import annotations
@@ -17,19 +17,21 @@ from typing import NamedTuple
 
 from dsmc.base.diagnostics import Diagnostic, Note
 from dsmc.base.frozen import replace
-from dsmc.frontend.guarantees import find_parts
+from dsmc.frontend.guarantees import find_parts, is_recovery, list_events
 from dsmc.frontend.lower.analyses.clients import is_invocation
 from dsmc.frontend.lower.procs import map_all
-from dsmc.frontend.pitfalls.suspect import Suspect
+from dsmc.frontend.pitfalls.suspect import Suspect, make_ghost
 from dsmc.frontend.pitfalls.threads import is_named
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
+from dsmc.ir.build import assign, read
 from dsmc.ir.flow import list_reached
 from dsmc.ir.fresh import list_blocks
 from dsmc.ir.history import Promise
 from dsmc.ir.protocol import Program, RoleCode
 from dsmc.ir.simplify import simplify_block
+from dsmc.ir.system import Variable
 from dsmc.ir.traversal import rewrite_block
 
 
@@ -50,10 +52,12 @@ def check_clients(program: Program, promises: Iterable[Promise]) -> Iterator[Sus
             histories.append(promise.history)
 
     for history in dict.fromkeys(histories):
-        for code in program.codes:
-            if warning := _find_split(code, history):
-                joined = partial(_join_sessions, history, code.role)
-                yield Suspect(warning, safe_form=joined, skips_errors=True)
+        splits = {code.role: _find_split(code, history) for code in program.codes}
+        # A violation may need the session order of several roles, so they have one safe form.
+        roles = frozenset(role for role, warning in splits.items() if warning)
+        joined = partial(_join_sessions, history, roles)
+        for warning in filter(None, splits.values()):
+            yield Suspect(warning, safe_form=joined, skips_errors=True)
 
 
 def list_splits(program: Program) -> list[Diagnostic]:
@@ -106,19 +110,46 @@ def _describe_split(role: t.Role, event: s.Event, other: s.Event) -> Diagnostic:
     )
 
 
-def _join_sessions(history: str, role: t.Role, program: Program) -> Program:
-    """Return the program in which each node of a role is one session of a history.
+def _join_sessions(history: str, roles: frozenset[t.Role], program: Program) -> Program:
+    """Return the program in which each operation of these roles may join a common session of its node.
 
-    Operations that overlap are then a range error.
+    An overlap in that session is a range error, which ends the run. So an operation may also stay in the
+    session of its thread, and what follows an overlap is still searched.
     """
+    common = x.number(_count_sessions(program, history))
+    number_type = t.Int(0, common.value)
+    has_joined: dict[t.Type, Variable] = {
+        role: make_ghost(f"joined {role.name}", t.Map(role, t.Map(number_type, t.BOOL)))
+        for role in program.roles
+        if role in roles
+    }
 
-    def move_to_first_session(statement: s.Statement) -> s.Block:
-        match statement:
-            case s.Event(name, client=x.Make(_, (node, _))) if not is_named(statement):
-                if name == history and node.type == role:
-                    first = x.number(0)
-                    session = x.Make(t.Tuple((role, first.type)), (node, first))
-                    return (replace(statement, client=session),)
-        return (statement,)
+    def choose_session(event: s.Statement) -> s.Block:
+        if not isinstance(event, s.Event) or event.history != history or is_named(event):
+            return (event,)
+        assert isinstance(event.client, x.Make)
+        node, thread = event.client.args
+        if node.type not in has_joined or is_recovery(event):
+            return (event,)
 
-    return map_all(program, lambda block: rewrite_block(block, move_to_first_session))
+        flags = has_joined[node.type]
+        own_number = x.Convert(thread, number_type)
+        number = x.Cond(read(flags, node, own_number), common, own_number, number_type)
+        moved = replace(event, client=x.Make(t.Tuple((node.type, number_type)), (node, number)))
+        if not is_invocation(event):
+            return (moved,)
+        choices = ((assign(flags, value, node, own_number),) for value in (x.TRUE, x.FALSE))
+        return (s.Atomic((s.Choose(tuple(choices)), moved)),)
+
+    program = map_all(program, lambda block: rewrite_block(block, choose_session))
+    return replace(program, variables=(*program.variables, *has_joined.values()))
+
+
+def _count_sessions(program: Program, history: str) -> int:
+    """Return a number that is greater than that of any session of a history."""
+    highest = 0
+    for event in list_events(program, history):
+        _, number_type = t.parts(event.client.type)
+        assert isinstance(number_type, t.Int)
+        highest = max(highest, number_type.high)
+    return highest + 1

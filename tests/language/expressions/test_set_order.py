@@ -88,10 +88,13 @@ def test_another_loop_is_not_suspected(check, code):
     assert list_suspected_lines(check(code)) == []
 
 
-@pytest.mark.parametrize(("network", "lines"), [("", []), ("fifo", [10])])
-def test_the_order_of_sends_matters_only_on_a_queue(check, network, lines):
+@pytest.mark.parametrize(
+    ("network", "faults", "lines"),
+    [("", "", []), ("fifo", "", [10]), ("", "faults { crash Host at most 1 }", [10])],
+)
+def test_the_order_of_sends_matters_on_a_queue_or_with_a_crash(check, network, faults, lines):
     code = "for n in held { send Item(n) to Sink }"
-    report = check(code, network=network, faults="faults { crash Host at most 1 }")
+    report = check(code, network=network, faults=faults)
     assert list_suspected_lines(report) == lines
 
 

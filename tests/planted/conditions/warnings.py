@@ -11,6 +11,10 @@ _RACE = (
 _SPELLINGS = "results/warnings/test_pitfall_spellings.py::test_"
 _EXAMPLE = "language/errors/test_diagnostics.py::test_the_example_of_a_page_is_refused_and_mended"
 _DOUBTS = "results/warnings/test_doubts.py::test_"
+_DROPPED = "results/warnings/test_dropped_doubts.py::test_"
+_CONFIRMING = "checker.review.hazards.pitfalls"
+_LAST_WRITES = "frontend.pitfalls.last_writes"
+_SET_ORDER = "checker.review.set_order"
 _COUNTS = "language/messages/test_message_counts.py::test_"
 _REPEATS = "language/messages/test_quorum_diagnostics.py::test_"
 _RUN_COUNTS = "frontend.pitfalls.run_counts"
@@ -95,6 +99,56 @@ FAULTS = {
     "D865: an open transaction ends with its code": Fault(
         f"{_SPELLINGS}a_commit_ends_only_its_own_path",
         Edit("frontend.pitfalls.recovery", " | still_open", ""),
+    ),
+    "D865: a transaction is whole between its writes": Fault(
+        f"{_DROPPED}a_log_must_cover_every_crash_between_two_writes[optional write-process]",
+        Edit(_LAST_WRITES, " - self._before_write", ""),
+    ),
+    "D865: named rows excuse every half": Fault(
+        f"{_DROPPED}rows_do_not_excuse_a_half_that_their_reading_misses[overwritten]",
+        Edit("frontend.pitfalls.recovery", "elif can_crash and ", "elif False and "),
+    ),
+    "D881: the steps of a thread commute": Fault(
+        f"{_DROPPED}iterations_commute_only_within_one_step[thread]",
+        Edit(_SET_ORDER, " or span in in_threads", ""),
+    ),
+    "D881: the copy without a crash decides": Fault(
+        f"{_DROPPED}iterations_commute_only_within_one_step[crash]",
+        Edit(_SET_ORDER, "any(clash(", "all(clash("),
+    ),
+    "D881: a send records no event": Fault(
+        f"{_DROPPED}a_synchronous_handler_records_the_order_of_a_loop",
+        Edit(_SET_ORDER, " | s.Send | s.Broadcast", ""),
+    ),
+    "doubts: an unreachable goal is not compared": Fault(
+        f"{_DROPPED}that_no_run_exists_may_rely_on_the_order",
+        Edit("checker.review.hazards.examination", "relies_on_all_runs([result])", "False"),
+    ),
+    "D853: every operation joins the common session": Fault(
+        f"{_DROPPED}an_overlap_hides_no_later_operation",
+        Edit("frontend.pitfalls.sessions", "(x.TRUE, x.FALSE)", "(x.TRUE,)"),
+    ),
+    "D853: one role has a common session": Fault(
+        f"{_DROPPED}a_violation_may_need_the_sessions_of_two_roles",
+        Edit("frontend.pitfalls.sessions", "in program.roles\n", "in program.roles[:1]\n"),
+    ),
+    "D806: one `start` is deferred": Fault(
+        f"{_DROPPED}a_violation_may_need_faults_in_two_starts",
+        Edit(
+            "frontend.pitfalls.faults", "code.role in suspects", "code.role in list(suspects)[:1]"
+        ),
+    ),
+    "D806: a run without faults hides one with a crash": Fault(
+        f"{_DROPPED}a_run_without_faults_hides_no_crash_before_start",
+        Edit(_CONFIRMING, " or is_about_progress(result.prop)", ""),
+    ),
+    "D811: a sample without a repeat refutes it": Fault(
+        f"{_DROPPED}a_sample_without_a_repeat_clears_no_quorum",
+        Edit(
+            _CONFIRMING,
+            "if suspect.safe_form:\n            return True",
+            "if suspect.safe_form:\n            return suspect.likely",
+        ),
     ),
     "doubts: an error lets a check pass": Fault(
         f"{_DOUBTS}no_command_passes[check]",

@@ -121,7 +121,8 @@ def test_a_doubt_about_a_guarantee_counts_only_if_that_is_selected(
     [
         ("staged", "", []),
         ("rows", "between steps", ["D865"]),
-        ("staged", "when self.rows[1] == 0", ["D865"]),
+        ("staged", "when self.rows[1] == 0", []),
+        ("rows", "when self.rows[2] == 0", ["D865"]),
     ],
 )
 def test_a_search_clears_writes_that_a_recovery_ignores(spec, target, crash, codes):
