@@ -83,6 +83,25 @@ def test_a_named_transaction_is_whole_at_its_commit(list_doubts, name):
     assert list_doubts(text) == doubts
 
 
+def test_a_commit_by_a_recovery_does_not_make_a_transaction_whole(list_doubts):
+    text = """history tx: transactions<1..2, 0..1> = 0
+    guarantee atomicity(tx)
+    faults { restart Store at most 1 }
+    role Store {
+      stable rows: map<1..2, 0..1>
+      stable stage: 0..2
+      on restart { if stage == 1 { tx[self].commit; stage := 2 }; tx.recover(rows) }
+      process {
+        if stage == 0 {
+          atomic { tx[self].begin; stage := 1 }
+          for k in 1..2 { atomic { tx[self].write(k, 1); rows[k] := 1 } }
+          atomic { tx[self].commit; stage := 2 }
+        }
+      }
+    }"""
+    assert list_doubts(text) == ["D865"]
+
+
 @pytest.mark.parametrize(
     ("code", "doubts"),
     [
