@@ -27,6 +27,17 @@ CORRECTED_CONDITIONS = (
     "stuck: wide values in C stay true while copies arrive",
     "stuck: a restated property stays restated",
     "stuck: a review restates a property that it finds never at rest",
+    "D865: a transaction is whole between its writes",
+    "D865: named rows excuse every half",
+    "D881: the steps of a thread commute",
+    "D881: the copy without a crash decides",
+    "D881: a send records no event",
+    "doubts: an unreachable goal is not compared",
+    "D853: every operation joins the common session",
+    "D853: one role has a common session",
+    "D806: one `start` is deferred",
+    "D806: a run without faults hides one with a crash",
+    "D811: a sample without a repeat refutes it",
 )
 
 _UNSEEN = "guarantees/test_unseen_events.py"
