@@ -17,9 +17,10 @@ from dsmc.ir import types as t
 from dsmc.ir.history import (
     ALL_KEYS,
     ANY_ORDER,
+    COMMITTED_SHAPES,
     GLOBAL,
+    KNOWN_SHAPES,
     LATEST,
-    LEARNT_SHAPES,
     PER_KEY,
     PROMPT,
     READY,
@@ -220,9 +221,9 @@ def _observe_effects(observer: Observer) -> Remembers:
 
 def _observe_atomicity(observer: Observer) -> Remembers:
     from dsmc.histories.observing.completeness import (
+        CommittedShapes,
         HalfTransactions,
         KnownShapes,
-        LearntShapes,
         Readiness,
         WithReadiness,
     )
@@ -232,11 +233,14 @@ def _observe_atomicity(observer: Observer) -> Remembers:
     initial = find_initial_value(history)
     methods = {occasion.method for occasion in observer.occasions}
     if observer.promise.compares_shapes():
-        word, *shapes = observer.promise.words
-        if word == LEARNT_SHAPES:
-            return LearntShapes(initial, methods, is_delegated=history.delegated)
-        search = HalfTransactions if word == WHOLE else KnownShapes
-        return search(initial, methods, shapes, is_delegated=history.delegated)
+        (word,) = observer.promise.words
+        classes = {
+            WHOLE: HalfTransactions,
+            KNOWN_SHAPES: KnownShapes,
+            COMMITTED_SHAPES: CommittedShapes,
+        }
+        shapes = observer.promise.shapes
+        return classes[word](initial, methods, shapes, is_delegated=history.delegated)
 
     atomicity = _observe_recoveries(observer, Atomicity)
     if history.method(READY) is None or UNCHECKED in observer.promise.words:

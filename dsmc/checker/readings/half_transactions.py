@@ -7,25 +7,28 @@ holds. Otherwise a second search either finds a further committed shape, or show
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
-from itertools import count, islice
+from collections.abc import Callable
+from itertools import islice
 
 from dsmc.backends.python.machine import PythonMachine, numbered
 from dsmc.base.frozen import replace
+from dsmc.base.transaction_shape import Shape
 from dsmc.checker.results import Result
 from dsmc.checker.review.walks import walk_by_action
+from dsmc.engine.machine import State
 from dsmc.engine.outcome import Verdict
 from dsmc.frontend.project import Job
 from dsmc.frontend.syntax.parser import Parsed
 from dsmc.frontend.typecheck.instance import Instance, cache_per_instance
 from dsmc.frontend.variants import derive
-from dsmc.histories.observing.completeness import LearntShapes
+from dsmc.histories.observing.completeness import find_shape, get_committed_shapes
 from dsmc.histories.observing.endings import unwrap_endings
-from dsmc.ir.history import KNOWN_SHAPES, LEARNT_SHAPES, WHOLE, Promise
+from dsmc.ir.history import COMMITTED_SHAPES, INITIAL, KNOWN_SHAPES, WHOLE, Promise
+from dsmc.ir.system import Observer, System
 from dsmc.ir.width import list_wide_choices
+from dsmc.traces.wording.diagnosis.observed import observe
 
 _SAMPLED_STATES = 2000
-_serial_numbers = count()
 
 
 def find_half_transaction(
@@ -40,23 +43,40 @@ def find_half_transaction(
     without_rows = Promise(with_rows.property, with_rows.guarantee, with_rows.history).at(
         with_rows.span
     )
-    shapes = set(_recall_shapes(job, with_rows))
+    shapes = _recall_shapes(job, with_rows)
     while True:
         unexplained_rows = check(_state_with_shapes(with_rows, shapes))
         if unexplained_rows.verdict is not Verdict.VIOLATED:
             return unexplained_rows
-        new_commit = check(replace(without_rows, words=(KNOWN_SHAPES, *sorted(shapes))))
+        commits_known = replace(without_rows, words=(KNOWN_SHAPES,), shapes=shapes)
+        new_commit = check(commits_known)
         if new_commit.verdict is Verdict.HOLDS:
             return unexplained_rows
         if new_commit.verdict is Verdict.UNKNOWN:
             return new_commit
-        shape = (
-            new_commit.describe_violation()
-        )  # the diagnosis of this run is the shape of its commit
-        if not shape or shape in shapes:
+        shape = _find_new_shape(new_commit, commits_known)
+        if shape is None or shape in shapes:
             note = "a run that commits could not be replayed"
             return Result(new_commit.prop, Verdict.UNKNOWN, note=note)
-        shapes.add(shape)
+        shapes |= {shape}
+
+
+def _find_new_shape(violated: Result, commits_known: Promise) -> Shape | None:
+    """Replay a run that commits an unknown shape, and return that shape. Return None without such a run."""
+    execution = violated.trace.execution if violated.trace else None
+    if execution is None:
+        return None
+    observer = _find_observer(execution.system, commits_known)
+    story = [execution.first_events, *(step.events for step in execution.steps)]
+    observation = observe(observer, story)
+    if observation.violating is None:
+        return None
+    _, before_commit = unwrap_endings(numbered(observer).remembers, observation.memory)
+    return find_shape(before_commit, observation.violating)
+
+
+def _find_observer(system: System, promise: Promise) -> Observer:
+    return next(observer for observer in system.observers if observer.promise == promise)
 
 
 def state_with_sampled_shapes(job: Job, with_rows: Promise) -> Promise:
@@ -67,12 +87,12 @@ def state_with_sampled_shapes(job: Job, with_rows: Promise) -> Promise:
     return _state_with_shapes(with_rows, _recall_shapes(job, with_rows))
 
 
-def _state_with_shapes(with_rows: Promise, shapes: Iterable[str]) -> Promise:
+def _state_with_shapes(with_rows: Promise, shapes: frozenset[Shape]) -> Promise:
     """Return the guarantee that transactions of these shapes explain the rows at rest."""
-    return replace(with_rows, words=(WHOLE, *sorted(shapes)))
+    return replace(with_rows, words=(WHOLE,), shapes=shapes)
 
 
-def _recall_shapes(job: Job, promise: Promise) -> frozenset[str]:
+def _recall_shapes(job: Job, promise: Promise) -> frozenset[Shape]:
     """Sample the shapes once for all searches of a model."""
     samples = _get_samples(job.files, job.instance)
     if promise not in samples:
@@ -81,24 +101,35 @@ def _recall_shapes(job: Job, promise: Promise) -> frozenset[str]:
 
 
 @cache_per_instance
-def _get_samples(_files: tuple[Parsed, ...], _instance: Instance) -> dict[Promise, frozenset[str]]:
+def _get_samples(
+    _files: tuple[Parsed, ...], _instance: Instance
+) -> dict[Promise, frozenset[Shape]]:
     """Return the table of a model's sampled shapes, which the caller fills."""
     return {}
 
 
-def _sample_shapes(job: Job, promise: Promise) -> set[str]:
-    """Return the shapes of the transactions that some random runs commit."""
-    # All searches of a process share equal observers, so this one is made unlike any other.
-    learner = replace(promise, words=(LEARNT_SHAPES, str(next(_serial_numbers))))
-    system = derive(job, properties=[promise.property], guarantees=[learner]).system
+def _sample_shapes(job: Job, promise: Promise) -> set[Shape]:
+    """Return the shapes of the transactions that some random runs commit.
+
+    They are read from the states after the steps, so a commit counts only if its step is completed.
+    """
+    recorder = replace(promise, words=(COMMITTED_SHAPES,))
+    system = derive(job, properties=[promise.property], guarantees=[recorder]).system
     if list_wide_choices(system):
         return set()  # a walk would enumerate them, so the searches find all shapes
-    observer = next(observer for observer in system.observers if observer.promise == learner)
-    numbering = numbered(observer)
-    walks = walk_by_action(PythonMachine(system), range(len(system.actions)))
-    for _ in islice(walks, _SAMPLED_STATES):
-        pass  # the observer notes each commit
 
-    checker, _ = unwrap_endings(numbering.remembers, numbering.remembers.initial)
-    assert isinstance(checker, LearntShapes)
-    return set(checker.seen)
+    machine = PythonMachine(system)
+    reached: set[State] = set()
+    walks = walk_by_action(machine, range(len(system.actions)), on_successors=reached.update)
+    visited = list(islice(walks, _SAMPLED_STATES))
+    reached.update(visited)
+
+    observer = _find_observer(system, recorder)
+    numbering = numbered(observer)
+    # The observer of a history that no code records has no variable.
+    numbers = {machine.decode(state).get(observer.variable, INITIAL) for state in reached}
+    shapes: set[Shape] = set()
+    for number in numbers:
+        _, recorded = unwrap_endings(numbering.remembers, numbering.get_state(number))
+        shapes |= get_committed_shapes(recorded)
+    return shapes

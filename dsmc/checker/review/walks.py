@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 
 from dsmc.backends.python.machine import ByAction, PythonMachine
 from dsmc.engine.judge import is_within
@@ -13,14 +13,24 @@ from dsmc.engine.splitmix import SplitMix
 _WALK_LENGTH = 100
 
 
-def walk_by_action(machine: PythonMachine, actions: Iterable[int]) -> Iterator[State]:
-    """Yield the states of runs with the actions of these numbers. Each enabled one is equally likely."""
+def walk_by_action(
+    machine: PythonMachine,
+    actions: Iterable[int],
+    on_successors: Callable[[list[State]], None] | None = None,
+) -> Iterator[State]:
+    """Yield the states of runs with the actions of these numbers. Each enabled one is equally likely.
+
+    `on_successors` is given the successors by every action, including those that the run does not choose.
+    """
     compiled = machine.apart()
     allowed = [compiled[number] for number in actions]
     random = SplitMix(0)
 
     def list_successors(state: State, action: ByAction) -> list[State]:
-        return sample_steps(machine, lambda found: action(state, found, []))
+        successors = sample_steps(machine, lambda found: action(state, found, []))
+        if on_successors:
+            on_successors(successors)
+        return successors
 
     def choose_action(state: State) -> list[State]:
         """Return the successors by one random enabled action."""

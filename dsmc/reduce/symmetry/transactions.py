@@ -17,6 +17,7 @@ monitors are ordinary code, which `commute.py` judges.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 
 from dsmc.histories.declarations.transactions import (
@@ -27,12 +28,12 @@ from dsmc.histories.declarations.transactions import (
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s
 from dsmc.ir import types as t
-from dsmc.ir.history import LEARNT_SHAPES, SERIAL_ORDERS, UNCHECKED
+from dsmc.ir.history import SERIAL_ORDERS, UNCHECKED
 from dsmc.ir.show import show
 from dsmc.ir.system import Observer
 from dsmc.reduce.symmetry.commute import is_constant_in
 from dsmc.reduce.symmetry.observed import find_events
-from dsmc.reduce.symmetry.permute import Named
+from dsmc.reduce.symmetry.permute import Named, names_in
 
 
 def has_commuting_accesses(loop: s.For, observers: Mapping[str, Observer]) -> bool:
@@ -70,15 +71,21 @@ def _list_unordered_methods(observer: Observer) -> tuple[str, ...]:
 def is_named_by_shapes(of: Named, observer: Observer) -> bool:
     """Return whether an observer that looks for half transactions may tell the values of a type apart.
 
-    It knows some *shapes*, texts such as "Client.1 at 120 writes Shard.1, Shard.2". A permutation changes
-    no shape that lacks these values, or that only lists them all as its keys.
+    It knows the *shapes* of some transactions, each with a client and the written keys. A permutation
+    changes no shape whose client is of another type, and which writes all these values equally often.
     """
-    word, *shapes = observer.promise.words
-    if word == LEARNT_SHAPES:
-        return True  # any shape may yet be learnt
+    shapes = observer.promise.shapes
+    names = {show(of, value) for value in t.values(of)}
+    if any(shape.node in names for shape in shapes):
+        return True
 
-    names = sorted(show(of, value) for value in t.values(of))
     key_type, _ = observer.history.get_row_types()
-    if key_type == of:
-        shapes = [shape.removesuffix(f" writes {', '.join(names)}") for shape in shapes]
-    return any(name in shape for shape in shapes for name in names)
+    if of not in names_in(key_type):
+        return False
+    if not isinstance(key_type, t.Role | t.Symbols | t.NodeId):
+        return any(shape.keys for shape in shapes)  # a shape does not list the parts of a key
+    for shape in shapes:
+        writes = Counter(shape.keys)
+        if len({writes[name] for name in names}) > 1:
+            return True
+    return False

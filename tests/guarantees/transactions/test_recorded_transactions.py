@@ -1,10 +1,14 @@
 """Ordinary designs can record their transactions, and half a transaction does not pass in silence."""
 
+from string import Template
+
 import pytest
 
 from dsmc import Mistakes, Options, load
 from dsmc.checker.api import check
 from dsmc.checker.readings import half_transactions
+from dsmc.frontend.compile import unchosen
+from dsmc.frontend.readings import find_all_readings
 from tests.support.common import ROOT
 
 DISCARD = ("DISCARD = false", "DISCARD = true")
@@ -25,6 +29,10 @@ def run(spec):
         return check(load(spec(text))[0], Options(minimise=False, hunt=False, **options))
 
     return check_design
+
+
+def list_readings(report):
+    return {result.name: result.word for result in report.readings}
 
 
 def list_remarks(report):
@@ -72,6 +80,74 @@ def test_a_late_prepare_must_not_take_effect(run):
 def test_a_commit_that_the_sample_misses_is_found(run, monkeypatch):
     monkeypatch.setattr(half_transactions, "_sample_shapes", lambda *_: set())
     assert not list_remarks(run("timeout_retry", UNKNOWN))
+
+
+#: A restart can leave one of two keys. `$finish` is the only code that commits.
+TWO_KEYS = Template("""history tx: transactions<1..2, 0..1>
+guarantee atomicity(tx, Store.rows)
+faults { restart Store at most 1 }
+message Seal(written: set<1..2>) synchronous
+role Registry { on Seal(written) when written == {1, 2} { skip } }
+role Store {
+  stable rows: map<1..2, 0..1>
+  stable began: bool = false
+  var open: bool = false
+  var written: set<1..2> = {}
+  timeout open_it when not began { atomic { began := true; open := true; tx.begin } }
+  timeout put(k in 1..2) when open and k not in written {
+    atomic { tx.write(k, 1); rows[k] := 1; written += k }
+  }
+  timeout finish when open { atomic { $finish; open := false } }
+}""")
+DISCARDED_COMMITS = {
+    "disabled": "tx.commit; require written == {1, 2}",
+    "refused": "tx.commit; send Seal(written) to Registry",
+    "one branch": "either { tx.commit; require written == {1, 2} } or { require false }",
+}
+
+
+@pytest.mark.parametrize("name", DISCARDED_COMMITS)
+def test_a_commit_in_a_discarded_step_explains_no_rows(spec, name):
+    (job,) = load(spec(TWO_KEYS.substitute(finish=DISCARDED_COMMITS[name])))
+    assert check(job).result("half_transaction").word == "violated"
+
+
+def test_a_commit_before_a_range_error_is_not_sampled(spec):
+    (job,) = load(spec(TWO_KEYS.substitute(finish="tx.commit; rows[1] := 3 - written.len")))
+    readings = {stated.name: stated.promise for stated in find_all_readings(unchosen(job))}
+    sampled = half_transactions.state_with_sampled_shapes(job, readings["half_transaction"])
+    assert {shape.keys for shape in sampled.shapes} == {("1", "2")}
+
+
+@pytest.mark.parametrize("is_sampled", [True, False])
+def test_a_commit_of_one_key_explains_the_rows(spec, monkeypatch, is_sampled):
+    if not is_sampled:
+        monkeypatch.setattr(half_transactions, "_sample_shapes", lambda *_: set())
+    (job,) = load(spec(TWO_KEYS.substitute(finish="tx.commit")))
+    assert list_readings(check(job))["half_transaction"] == "holds"
+
+
+#: The second thread commits, so traces call its session by that thread's name.
+NAMED_THREAD = """history tx: transactions<1..2, 0..1>
+guarantee atomicity(tx, Store.rows)
+faults { restart Store at most 1 }
+role Store {
+  stable rows: map<1..2, 0..1>
+  stable began: bool = false
+  process idler { skip }
+  process writer {
+    await not began
+    atomic { began := true; tx.begin }
+    atomic { tx.write(1, 1); rows[1] := 1 }
+    tx.commit
+  }
+}"""
+
+
+def test_the_shape_of_a_named_thread_is_found_by_a_search(spec, monkeypatch):
+    monkeypatch.setattr(half_transactions, "_sample_shapes", lambda *_: set())
+    (job,) = load(spec(NAMED_THREAD))
+    assert list_readings(check(job))["half_transaction"] == "holds"
 
 
 def test_a_check_shows_the_half_transaction(run):

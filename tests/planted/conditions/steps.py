@@ -277,7 +277,15 @@ FAULTS = {
     ),
     "symmetry: no shape names a key": Fault(
         f"{_LOOPS}a_shape_that_writes_every_key_names_none",
-        Edit(_ACCESSES, "name in shape for", "False for"),
+        Edit(_ACCESSES, "for name in names}) > 1", "for name in names}) > 99"),
+    ),
+    "symmetry: no shape names a client": Fault(
+        "reduce/symmetry/test_commuting_loops.py::test_a_shape_that_writes_every_key_names_none",
+        Edit(_ACCESSES, "shape.node in names", "False"),
+    ),
+    "symmetry: no shape names a part of a key": Fault(
+        "reduce/symmetry/test_commuting_loops.py::test_a_shape_names_the_parts_of_its_keys",
+        Edit(_ACCESSES, "any(shape.keys for shape in shapes)", "False"),
     ),
     "symmetry: no observer holds a name": Fault(
         "reduce/symmetry/test_symmetry.py::test_lowering_keeps_symmetry[primary]",

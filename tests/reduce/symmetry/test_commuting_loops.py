@@ -6,8 +6,9 @@ import pytest
 
 from dsmc import Options, load
 from dsmc.base.frozen import replace
+from dsmc.base.transaction_shape import Shape
 from dsmc.checker.api import check
-from dsmc.ir.history import KNOWN_SHAPES, LEARNT_SHAPES, SERIAL_ORDERS, WHOLE
+from dsmc.ir.history import SERIAL_ORDERS, WHOLE
 from dsmc.reduce.monitors.outcomes import install_monitor
 from dsmc.reduce.monitors.rewrite import add_monitors
 from dsmc.reduce.plan import NO_REDUCTIONS, Reductions
@@ -127,21 +128,40 @@ def test_other_events_depend_on_the_order(name):
     assert symmetry(build_store(ORDERED_ACCESSES[name], ATOMICITY)).group == ()
 
 
+def make_shape(node, *keys):
+    return Shape(node, session=0, number=0, site=7, keys=keys)
+
+
 @pytest.mark.parametrize(
     ("shapes", "is_named"),
     [
-        ((WHOLE,), False),
-        ((WHOLE, "Client at 7 writes S.1, S.2"), False),
-        ((KNOWN_SHAPES, "Client at 7 writes S.1, S.2", "Client at 9 writes S.2"), True),
-        ((WHOLE, "Client/S.1 at 7 writes S.1, S.2"), True),
-        ((LEARNT_SHAPES, "0"), True),
+        ([], False),
+        ([make_shape("Client", "S.1", "S.2")], False),
+        ([make_shape("Client", "S.1", "S.1", "S.2", "S.2")], False),
+        ([make_shape("Client", "S.1", "S.1", "S.2")], True),
+        ([make_shape("Client", "S.1", "S.2"), make_shape("Client", "S.2")], True),
+        ([make_shape("S.1", "S.1", "S.2")], True),
     ],
 )
 def test_a_shape_that_writes_every_key_names_none(shapes, is_named):
     (observer,) = build_store(WRITE, ATOMICITY).observers
-    seeker = replace(observer, promise=replace(observer.promise, words=shapes))
+    promise = replace(observer.promise, words=(WHOLE,), shapes=frozenset(shapes))
+    seeker = replace(observer, promise=promise)
     key_type, _ = observer.history.get_row_types()
     assert is_named_by_shapes(key_type, seeker) == is_named
+
+
+def test_a_shape_names_the_parts_of_its_keys():
+    text = """role S[2] { }
+    history tx: transactions<(S, bool), 0..1>
+    role Client { process { tx.begin; pick s in S; tx.write((s, true), 1); tx.commit } }
+    guarantee serializable(tx)"""
+    system = system_of(text)
+    (observer,) = system.observers
+    shapes = frozenset({make_shape("Client", "(S.1, true)")})
+    seeker = replace(observer, promise=replace(observer.promise, shapes=shapes))
+    shards, _ = system.roles
+    assert is_named_by_shapes(shards, seeker)
 
 
 @pytest.mark.parametrize("seed", range(2_000 if is_many_profile() else 2))

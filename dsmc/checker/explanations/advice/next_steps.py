@@ -39,7 +39,7 @@ from dsmc.ir.system import System
 from dsmc.ir.width import NARROW, list_wide_choices
 from dsmc.reduce.delays.leaping import add_leaps
 from dsmc.reduce.delays.step import measure_longest_wait
-from dsmc.reduce.symmetry.detect import explain_asymmetry
+from dsmc.reduce.symmetry.detect import Asymmetry, explain_asymmetry
 from dsmc.traces.runs.alike import find_queued_kinds
 
 _MOST_HINTS = 3
@@ -188,7 +188,7 @@ def advise_on_symmetry(job: Job, system: y.System) -> Iterator[str]:
     unfixable = {
         reason.type
         for reason in reasons
-        if is_in_library(reason.span) and not reason.text.endswith("is named")
+        if is_in_library(reason.span) and reason.kind is not Asymmetry.CONSTANT
     }
     fixable = [
         reason
