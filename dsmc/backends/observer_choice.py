@@ -148,20 +148,18 @@ def _list_members(observer: Observer) -> list[Value]:
 
 def _observe_saga(history: History, promise: Promise) -> Remembers:
     from dsmc.histories.observing.saga_repeats import SagaOnce
-    from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
+    from dsmc.histories.observing.sagas import AllOrCompensated
 
     if promise.guarantee == "exactly_once":
-        return SagaOnce(is_delegated=history.delegated)
+        return SagaOnce()
     if promise.guarantee != "all_or_compensated":
         raise UnknownGuaranteeError(promise.guarantee)
 
     (step_type,) = history.methods[0].asks
     steps = [plain(step_type, step) for step in history.list_steps()]
     clauses = select_saga_clauses(promise.words)
-    if not history.delegated:
-        return AllOrCompensated(steps, clauses, states_outcomes=history.states_outcomes)
     is_ordered = ANY_ORDER not in promise.words
-    return SagaEffects(
+    return AllOrCompensated(
         steps, clauses, is_ordered=is_ordered, states_outcomes=history.states_outcomes
     )
 

@@ -354,7 +354,7 @@ invariant shut { g < 24 }
 
 
 @pytest.mark.parametrize(
-    ("events", "word"), [("s.step(1)", "holds"), ("s.compensate(1)", "violated")]
+    ("events", "word"), [("s.step(1)", "holds"), ("s.compensate(1); s.step(1)", "violated")]
 )
 def test_the_safety_of_a_saga_is_proved_without_its_end(spec, events, word):
     text = f"""history s: saga<1..1>

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from itertools import chain, combinations
+from itertools import chain, combinations, dropwhile
 from typing import Any
 
 import pytest
@@ -26,6 +26,7 @@ from dsmc.histories.observing.observers import (
     Observer,
     ObserverState,
 )
+from dsmc.histories.observing.saga_repeats import SagaOnce
 from dsmc.histories.observing.sagas import AllOrCompensated
 from dsmc.histories.observing.transacting import (
     TransactionLog,
@@ -251,17 +252,19 @@ def test_everyone_decides() -> None:
 @given(st.lists(st.tuples(st.sampled_from(["step", "compensate", "end"]), st.just(0),
                           st.integers(1, 3)), max_size=7))  # fmt: skip
 def test_saga(events: list[Event]) -> None:
-    """T1 … Tn, or T1 … Tj Cj … C1, with each step once."""
-    seen: set[int] = set()
-    for f, _, n in events:
-        if f == "step" and n in seen:
-            return
-        seen |= {n} if f == "step" else set()
+    """T1 … Tn, or T1 … Tj Cj … C1, as the guarantee and its extra property require together."""
+    methods = [f for f, _, _ in events]
+    if "step" in dropwhile(lambda f: f != "compensate", methods):
+        return  # the guarantee also allows a step that was still under way when the saga failed
     words = ["end" if f == "end" else f"{f}{n}" for f, _, n in events]
     steps = [w for w in words if w.startswith("step")]
     undo = [w.replace("step", "compensate") for w in reversed(steps)]
     whole = words in ([*steps, "end"], [*steps, *undo, "end"])
-    kept = run(AllOrCompensated(), events, rest=True) is not VIOLATED
+    observers = (AllOrCompensated(), SagaOnce())
+    kept = all(run(observer, events, rest=True) is not VIOLATED for observer in observers)
+    if len(set(steps)) < len(steps):
+        assert not kept
+        return
     if whole or not words:
         assert kept
     if (words.count("end") == 1 and words[-1] == "end") or not words.count("end"):
@@ -725,7 +728,7 @@ guarantee all_or_compensated(h)
 def test_saga_steps_can_be_named(checked, undo, word) -> None:
     result = checked(NAMED_SAGA.format(of="Step", undo=undo)).result("all_or_compensated")
     assert result.word == word
-    assert word == "holds" or "compensated step pay before" in result.trace.diagnosis.sentence
+    assert word == "holds" or "step pay was compensated while" in result.trace.diagnosis.sentence
 
 
 def test_saga_steps_are_numbers_or_enum_members(checked) -> None:

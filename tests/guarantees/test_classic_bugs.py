@@ -47,7 +47,6 @@ REMARKS = {
     "ryw_client_restart": "guarantee read_your_writes(h, recovered)",
     "saga_double_refund": "guarantee exactly_once(s)",
     "saga_empty_refund": "guarantee exactly_once(s)",
-    "saga_local_repeat": "guarantee exactly_once(s)",
     "saga_lost_step": "guarantee all_or_compensated(s, any_order)",
     "total_gap": "guarantee uniform_total_order(b)",
     "total_multicast_cycle": "guarantee uniform_total_order(b, global)",

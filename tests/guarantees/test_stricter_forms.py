@@ -44,7 +44,6 @@ faults { restart Client at most 1 }
 """
 ONCE = "guarantee exactly_once(s)"
 DESIGNS = {
-    "double charge": Design(write_saga("s.step(1); if not FIXED { s.step(1) }"), ONCE),
     "double refund": Design(
         write_saga(
             "s.step(1); s[self].compensate(1); if FIXED { s.cancel(1) } else { s.compensate(1) }"
@@ -104,7 +103,7 @@ DESIGNS = {
 
 @pytest.mark.not_in_ci(
     but=[
-        "double charge-False",
+        "double refund-False",
         "empty refund-False",
         "half a saga-True",
         "lost session-False",

@@ -11,7 +11,7 @@ from dsmc.histories.events import sagas
 from dsmc.histories.events.guarantees import GUARANTEES
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import SagaEffects
+from dsmc.histories.observing.sagas import AllOrCompensated
 from tests.support import event_definitions as definitions
 from tests.support.common import is_many_profile
 from tests.support.event_definitions import Event
@@ -49,11 +49,11 @@ def draw_saga(rng):
 
 def accepts_saga(order, guarantee, is_complete):
     states_outcomes = any(row["f"] == "end" and "arg" in row for row in order)
-    observer = SagaEffects(
+    observer = AllOrCompensated(
         STEPS, is_ordered="any_order" not in guarantee, states_outcomes=states_outcomes
     )
     if guarantee == "exactly_once":
-        observer = SagaOnce(is_delegated=True)
+        observer = SagaOnce()
     state = observer.initial
     for row in order:
         method = "begin_saga" if row["f"] == "begin" else row["f"]

@@ -197,7 +197,7 @@ EDITS = [
     ("unsent", "can have only these messages", "has no message"),
     ("twice", "A.1 delivered", "A.2 delivered"),
     ("commit", "had not voted", "had voted no"),
-    ("saga", "step 1 before the later step 2", "step 2 before the later step 1"),
+    ("saga", "1 was compensated while the later step 2", "2 was compensated while the later step 1"),
     ("skew", "which A.2 overwrote", "which A.2 wrote"),
     ("torn", "and key 1 = 0", "and key 1 = 2"),
     ("lost", "A.1 wrote key 0 := 1", "A.2 wrote key 0 := 1"),

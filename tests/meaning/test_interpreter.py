@@ -40,11 +40,15 @@ CORNERS = [
         "all_or_compensated",
         "violated",
     ),
-    (SAGA % ("s.step(1); " * 3 + "s.compensate(1); " * 3 + "skip"), "all_or_compensated", "holds"),
+    (
+        SAGA % ("s.step(1); " * 3 + "s.compensate(1); " * 3 + "skip"),
+        "all_or_compensated",
+        "violated",
+    ),
     (
         SAGA % "s.step(1); s.compensate(1); s.step(2); s.compensate(2)",
         "all_or_compensated",
-        "violated",
+        "holds",
     ),
     (
         """history b: broadcast<0..1>

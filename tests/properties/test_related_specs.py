@@ -173,14 +173,16 @@ REPLICAS = (
 SAGA = (
     "history h: saga<0..1>",
     """ghost done: seq<0..1, 3> = []
-    ghost undoing: bool = false
+    ghost seen: set<0..1> = {}
     ghost wrong: bool = false
-    proc run(n: 0..1) { h.begin; h.step(n); wrong := wrong or undoing; done += n }
+    proc run(n: 0..1) { h.begin; h.step(n); wrong := wrong or n in seen; seen += n; done += n }
     proc undo(n: 0..1) {
       h.compensate(n)
-      wrong := wrong or done == [] or done.last != n
-      done := if done.len < 2 then [] else done[0..done.len - 2]
-      undoing := true
+      seen += n
+      if n in done {
+        wrong := wrong or done.last != n
+        done := if done.len < 2 then [] else done[0..done.len - 2]
+      }
     }""",
     ["run(0)", "run(1)", "run(0); undo(0)", "undo(1)"],
     {"all_or_compensated(h)": "invariant forall p in P: not p.wrong"},

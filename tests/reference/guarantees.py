@@ -585,9 +585,7 @@ def replay_saga(recorder, events, variants):
         if name == "begin":
             continue
         if name == "step":
-            has_failed = compensated and not recorder.states_outcomes
-            is_barred = step[0] in (*active, *compensated) if recorder.has_indices else has_failed
-            is_legal &= not has_ended and not is_barred
+            is_legal &= not has_ended and step[0] not in (*active, *compensated)
             active += step
         elif name == "end" and step:
             has_ended = True
@@ -603,9 +601,7 @@ def replay_saga(recorder, events, variants):
             compensated.update(step)
             if step[0] in active:
                 is_legal &= "any_order" in variants or active[-1] == step[0]
-                del active[-1 - active[::-1].index(step[0])]
-            elif name == "compensate" and not recorder.has_indices:
-                is_legal = False
+                active.remove(step[0])
     return is_legal, active, has_ended
 
 

@@ -606,9 +606,8 @@ class Events(Recorder):
             record = record._replace(early=record.early | deliveries)
         if event == ("decide", True) and not guarantees.is_unanimous(self, record):
             record = record._replace(has_early_commit=True)
-        # A third repetition in a row tells no guarantee anything new, unless steps are counted.
-        is_counted = self.kind == "saga" and not self.has_indices and name != "end"
-        is_counted |= name == "deliver" and self.counts_deliveries
+        # A third repetition in a row tells no guarantee anything new, unless deliveries are counted.
+        is_counted = name == "deliver" and self.counts_deliveries
         is_stale = not is_counted and (
             log[-2:] == (event, event) or (name in ("deliver", "vote") and log.count(event) > 1)
         )

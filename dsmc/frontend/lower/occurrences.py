@@ -240,8 +240,6 @@ class OccurrenceFlags:
             return ()
         if node.type != self._clients.node:  # a top-level action
             node = default(self._clients.node)
-        if self._history.is_saga and not self._history.delegated:
-            thread = x.number(0)  # all threads of a node work on the same saga
         session = self._clients.place(node, thread) if need.in_session else ()
         earlier = locate(self._earlier, *session)
         if self._has_top_level_session(event):

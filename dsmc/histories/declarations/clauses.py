@@ -52,10 +52,6 @@ SAGA_EFFECTS = Clause(
         "late step",
         "step after its compensation",
         "compensation overtakes its step",
-        "step during compensation",
-        "step after the end",
-        "spurious compensation",
-        "duplicate compensation",
     ),
 )
 SAGA_OUTCOME = Clause(

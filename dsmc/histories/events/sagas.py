@@ -26,7 +26,7 @@ from dsmc.histories.events.schedule import Schedule, build_schedule
 from dsmc.histories.model import Name, Value
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent, ObserverState
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import SagaEffects
+from dsmc.histories.observing.sagas import AllOrCompensated
 
 #: The search of one saga gives up after this many states beyond those of a single order.
 MAX_STATES = 50_000
@@ -91,13 +91,13 @@ class SagaJudge:
         self._skew = assumptions.skew
         self._declared = frozenset(assumptions.steps)
         self._budget = budget
-        self._observer: SagaEffects | SagaOnce = SagaOnce(is_delegated=True)
+        self._observer: AllOrCompensated | SagaOnce = SagaOnce()
         #: The steps that a success may need, if none are declared.
         self._steps: Sequence[Value] = ()
         if guarantee.declaration.name == "all_or_compensated":
             if not assumptions.steps:
                 self._steps = _list_steps(recording)
-            self._observer = SagaEffects(
+            self._observer = AllOrCompensated(
                 assumptions.steps,
                 is_ordered="any_order" not in guarantee.modifiers,
                 states_outcomes=_states_outcomes(recording),
@@ -206,7 +206,7 @@ class SagaJudge:
                 advice = _ADVICE.get(breach.name, "")
                 return Outcome(breach, order=order, culprit=event, advice=advice)
             state = following
-        omission = observer.find_omission(state) if isinstance(observer, SagaEffects) else None
+        omission = observer.find_omission(state) if isinstance(observer, AllOrCompensated) else None
         return Outcome(omission=omission, order=order)
 
     def _find_faulty_step(self, id: Value, events: Sequence[Event]) -> Outcome | None:

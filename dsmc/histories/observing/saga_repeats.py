@@ -25,13 +25,9 @@ class Effect(Frozen):
 
 
 class SagaOnce:
-    """Checks that each step and compensation takes effect at most once, and that the latter has a step.
+    """Checks that each step and compensation takes effect at most once, and that the latter has a step."""
 
-    Unless the events name their saga (`is_delegated`), all threads of a node work on the same one.
-    """
-
-    def __init__(self, *, is_delegated: bool) -> None:
-        self._is_delegated = is_delegated
+    def __init__(self) -> None:
         self.initial: ObserverState = frozenset[Effect]()
         self.undecided_reason = ""
 
@@ -44,7 +40,7 @@ class SagaOnce:
         if self.find_breach(state, event):
             return VIOLATED
 
-        saga = self._find_saga(event)
+        saga = Saga(*event.client)
         performed = Effect(saga, event.value)
         if event.method == "step":
             return state | {performed}
@@ -55,7 +51,7 @@ class SagaOnce:
     def find_breach(self, state: ObserverState, event: HistoryEvent) -> Breach | None:
         """Return how an event violates the guarantee, if it does."""
         assert isinstance(state, frozenset)
-        saga = self._find_saga(event)
+        saga = Saga(*event.client)
         is_performed = Effect(saga, event.value) in state
         is_compensated = Effect(saga, event.value, is_compensation=True) in state
 
@@ -72,8 +68,3 @@ class SagaOnce:
             return None
         clause = f"step {words.value(event.value)} of {saga.name} {fate}"
         return Breach(name, clause, saga.cite(event.method, event.value))
-
-    def _find_saga(self, event: HistoryEvent) -> Saga:
-        """Return the saga of an event. Unless events name their saga, a node has one for all its threads."""
-        node, number = event.client
-        return Saga(node, number) if self._is_delegated else Saga(node)

@@ -3,7 +3,7 @@
 A step is *in effect* from its `step` event until its `compensate` event. The monitors keep these steps as
 a set of numbers, in which the largest stands for the latest. So they raise a false alarm if a step is
 outside 0..15, or if steps are not taken in ascending order although the order of compensations matters.
-A saga that goes on or states success after a compensation is a false alarm too.
+A saga that states success after a compensation is a false alarm too.
 
 Their states are functions of their observers' states, so an event that leaves the observer unchanged leaves
 the monitor unchanged too.
@@ -17,14 +17,13 @@ from dsmc.ir import types as t
 from dsmc.ir.build import apply, assign, conj, disj, read
 from dsmc.ir.history import ANY_ORDER, BEGIN_SAGA
 from dsmc.ir.ops import Op
-from dsmc.ir.system import Observer, Variable
+from dsmc.ir.system import Observer
 from dsmc.reduce.monitors.monitor import (
     Checks,
     Client,
     Event,
     Monitor,
     add,
-    differs,
     has,
     is_empty,
     is_nonempty,
@@ -37,125 +36,21 @@ _STEPS = t.Int(0, 15)
 _STEP_SET = t.Set(_STEPS)
 
 
-class _Ending:
-    """Records which sagas have ended, and which are *underway*: they have begun, and must still end."""
-
-    def __init__(self, monitor: Monitor, ended: Variable, keys: tuple[t.Type, ...]) -> None:
-        self._ended = ended
-        self._underway = monitor.declare("underway", t.BOOL, keys)
-
-    def begin(self, *saga: x.Expr) -> s.Block:
-        """Return the code for a `begin`, which has no effect after the end."""
-        return (assign(self._underway, x.negation(read(self._ended, *saga)), *saga),)
-
-    def end(self, *saga: x.Expr) -> s.Block:
-        """Return the code for an `end`."""
-        return assign(self._ended, x.TRUE, *saga), assign(self._underway, x.FALSE, *saga)
-
-    def is_unfinished(self, is_half_done: x.Expr, *saga: x.Expr) -> x.Expr:
-        """Return the condition that a run must not stop here: a saga is half done, or has yet to end."""
-        return disj(is_half_done, read(self._underway, *saga))
-
-
 class SagaMonitor(Monitor):
-    """Follows one saga for each node, which records its steps and compensations itself."""
-
-    @staticmethod
-    def supports(observer: Observer) -> bool:
-        """Accept a saga whose events are not recorded by other nodes."""
-        return _may_monitor_saga(observer) and not observer.history.delegated
-
-    @staticmethod
-    def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
-        """Return the one check, which has the name of the guarantee."""
-        return [frozenset({observer.promise.guarantee})]
-
-    def declare_state(self) -> None:
-        """Declare the variables, with an entry for each node."""
-        per_node = (self.node_type,)
-        self._in_effect = self.declare("done", _STEP_SET, per_node)
-        self._compensating = self.declare("compensating", t.BOOL, per_node)
-        self._ended = self.declare("ended", t.BOOL, per_node)
-        self._ending = _Ending(self, self._ended, per_node)
-
-    def translate(self, event: Event) -> s.Block:
-        """Return code that records an event of a node's saga, and rings the alarm if it may be a violation.
-
-        The steps in effect are kept as a set of numbers, without their order. So the alarm also rings
-        unless they are taken in ascending order, which makes the largest the latest.
-        """
-        is_crash_or_recovery = not event.method
-        if not self.checks or is_crash_or_recovery:
-            return ()
-        node = event.node
-        if event.method == BEGIN_SAGA:
-            return self._ending.begin(node)
-        if event.method == "end" and event.args:  # it states success or failure
-            in_effect = read(self._in_effect, node)
-            is_wrong = _misstates_outcome(self, event, in_effect, read(self._compensating, node))
-            return self.alarm_if(is_wrong), *self._ending.end(node)
-        if event.method == "end":
-            return self._end(node)
-
-        number = _encode_step_number(*event.args)
-        in_effect = read(self._in_effect, node)
-        this_step = self.make_local(_STEP_SET)
-        this_and_later = self.make_local(_STEP_SET)
-
-        def is_not_earlier(step: x.Expr) -> x.Expr:
-            return apply(Op.GE, step, number)
-
-        code = [
-            s.Let(this_step.name, _make_step_set(self, number)),
-            s.Let(this_and_later.name, self.select(in_effect, is_not_earlier)),
-            self.alarm_if(is_empty(this_step)),  # its number is out of range
-        ]
-
-        has_ended = read(self._ended, node)
-        if event.method == "step":
-            # Steps must ascend, and none may follow a compensation or the end.
-            is_late = disj(read(self._compensating, node), has_ended, is_nonempty(this_and_later))
-            code.append(self.alarm_if(is_late))
-            code.append(add(self._in_effect, this_step, node))
-        else:
-            # Only the latest step in effect may be compensated.
-            is_not_latest = differs(this_and_later, this_step)
-            code.append(self.alarm_if(disj(is_not_latest, has_ended)))
-            code.append(remove(self._in_effect, this_step, node))
-            code.append(assign(self._compensating, x.TRUE, node))
-        return tuple(code)
-
-    def _end(self, node: x.Expr) -> s.Block:
-        """Return code that ends a saga, which must be complete or have no step in effect."""
-        in_effect = read(self._in_effect, node)
-        lacks_step = x.negation(_has_all_steps(self.observer, in_effect))
-        has_failed = disj(read(self._compensating, node), lacks_step)
-        return (
-            self.alarm_if(conj(has_failed, is_nonempty(in_effect))),
-            *self._ending.end(node),
-        )
-
-    def is_unfinished(self) -> x.Expr:
-        """Return the condition that some saga has begun or has a step in effect, and has not ended."""
-
-        def is_open(node: x.Expr) -> x.Expr:
-            has_no_effect = is_empty(read(self._in_effect, node))
-            is_half_done = x.negation(disj(has_no_effect, read(self._ended, node)))
-            return self._ending.is_unfinished(is_half_done, node)
-
-        return self.exists(x.whole(self.node_type), is_open)
-
-
-class SagaEffectMonitor(Monitor):
-    """Follows sagas whose services record the effects. The client of an event identifies its saga.
+    """Follows the sagas of a history, for `all_or_compensated`. The client of an event identifies its saga.
 
     A compensation may overtake its step, which must then not take effect any more.
     """
 
     @staticmethod
     def supports(observer: Observer) -> bool:
-        """Accept a saga whose events are recorded on its behalf, as in `h[saga].step(n)`."""
-        return _may_monitor_saga(observer) and observer.history.delegated
+        """Accept `all_or_compensated`, or a clause of it that the user asks for.
+
+        The monitor checks all clauses. dsmc splits one off by itself only if another is violated, which would
+        ring the alarm. Such a clause has its meaning in its name (see `state_clause`).
+        """
+        promise = observer.promise
+        return promise.guarantee == "all_or_compensated" and not promise.property.endswith(")")
 
     @staticmethod
     def list_checks(observer: Observer, group: list[Observer]) -> list[Checks]:
@@ -172,7 +67,8 @@ class SagaEffectMonitor(Monitor):
         self._in_effect = self.declare("done", _STEP_SET, self.clients)
         self._compensated = self.declare("compensated", _STEP_SET, self.clients)
         self._ended = self.declare("ended", t.BOOL, self.clients)
-        self._ending = _Ending(self, self._ended, self.clients)
+        #: Whether a saga has begun, and must still end.
+        self._underway = self.declare("underway", t.BOOL, self.clients)
 
     def translate(self, event: Event) -> s.Block:
         """Return code that records an event of a saga, and rings the alarm if it may be a violation.
@@ -184,15 +80,16 @@ class SagaEffectMonitor(Monitor):
             return ()
         saga = event.client
         if event.method == BEGIN_SAGA:
-            return self._ending.begin(*saga)
+            # It has no effect after the end.
+            return (assign(self._underway, x.negation(read(self._ended, *saga)), *saga),)
         if event.method == "end" and event.args:  # it states success or failure
             has_compensated = is_nonempty(read(self._compensated, *saga))
             is_wrong = _misstates_outcome(
                 self, event, read(self._in_effect, *saga), has_compensated
             )
-            return self.alarm_if(is_wrong), *self._ending.end(*saga)
+            return self.alarm_if(is_wrong), *self._end(saga)
         if event.method == "end":
-            return self.alarm_if(self._is_partial(saga)), *self._ending.end(*saga)
+            return self.alarm_if(self._is_partial(saga)), *self._end(saga)
 
         number = _encode_step_number(*event.args)
         this_step = self.make_local(_STEP_SET)
@@ -221,6 +118,10 @@ class SagaEffectMonitor(Monitor):
             code.append(add(self._compensated, this_step, *saga))
         return tuple(code)
 
+    def _end(self, saga: Client) -> s.Block:
+        """Return the code that records the end of a saga."""
+        return assign(self._ended, x.TRUE, *saga), assign(self._underway, x.FALSE, *saga)
+
     def _is_partial(self, saga: Client) -> x.Expr:
         """Return the condition that a step is in effect although another is compensated or missing."""
         in_effect = read(self._in_effect, *saga)
@@ -237,7 +138,7 @@ class SagaEffectMonitor(Monitor):
             none_compensated = is_empty(read(self._compensated, *saga))
             has_succeeded = conj(has_ended, none_compensated)
             is_half_done = x.negation(disj(has_no_effect, has_succeeded))
-            return self._ending.is_unfinished(is_half_done, *saga)
+            return disj(is_half_done, read(self._underway, *saga))
 
         return self.any_client(is_open)
 
@@ -247,7 +148,7 @@ class SagaOnceMonitor(Monitor):
 
     @staticmethod
     def supports(observer: Observer) -> bool:
-        """Accept a saga however its events are recorded."""
+        """Accept `exactly_once` of a saga."""
         return observer.history.object == "saga" and observer.promise.guarantee == "exactly_once"
 
     @staticmethod
@@ -262,20 +163,17 @@ class SagaOnceMonitor(Monitor):
 
     def declare_state(self) -> None:
         """Declare the variables, with an entry for each saga."""
-        # Unless an event names its saga, all threads of a node work on the same one.
-        sagas = self.clients if self.observer.history.delegated else (self.node_type,)
-        self._performed = self.declare("performed", _STEP_SET, sagas)
-        self._in_effect = self.declare("done", _STEP_SET, sagas)
+        self._performed = self.declare("performed", _STEP_SET, self.clients)
+        self._in_effect = self.declare("done", _STEP_SET, self.clients)
 
     def translate(self, event: Event) -> s.Block:
         """Return code that rings the alarm if a step is performed twice, or compensated while not in effect.
 
         A `cancel` undoes a step too, but is allowed if the step is not in effect.
         """
-        is_crash_or_recovery = not event.method
-        if not self.checks or is_crash_or_recovery or event.method in ("end", BEGIN_SAGA):
+        if not self.checks or event.method in ("end", BEGIN_SAGA):
             return ()
-        saga = event.client if self.observer.history.delegated else (event.node,)
+        saga = event.client
         this_step = self.make_local(_STEP_SET)
         code = [
             s.Let(this_step.name, _make_step_set(self, _encode_step_number(*event.args))),
@@ -310,16 +208,6 @@ def _misstates_outcome(
     is_success, *needed = end.args  # `needed` is empty, or has one set of steps
     lacks_step = disj(has_compensated, *(monitor.exists(steps, is_missing) for steps in needed))
     return x.Cond(is_success, lacks_step, is_nonempty(in_effect), t.BOOL)
-
-
-def _may_monitor_saga(observer: Observer) -> bool:
-    """Return whether the observer checks `all_or_compensated`, or a clause of it that the user asks for.
-
-    The monitor checks all clauses. dsmc splits one off by itself only if another is violated, which would
-    ring the alarm. Such a clause has its meaning in its name (see `state_clause`).
-    """
-    promise = observer.promise
-    return promise.guarantee == "all_or_compensated" and not promise.property.endswith(")")
 
 
 def _encode_step_number(step: x.Expr) -> x.Expr:

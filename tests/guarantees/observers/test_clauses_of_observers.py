@@ -22,7 +22,7 @@ from dsmc.histories.observing.recorded import SessionObserver
 from dsmc.histories.observing.recovery import Atomicity, Durability
 from dsmc.histories.observing.replication import Converged, StrongConvergence
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
+from dsmc.histories.observing.sagas import AllOrCompensated
 from dsmc.histories.observing.transacting import TransactionObserver, TransactionRecorder
 from dsmc.histories.observing.uncommitted import UncommittedReads
 from tests.support.common import ROOT
@@ -52,8 +52,7 @@ OBSERVERS = {
     "strong_convergence": StrongConvergence,
     "convergent": lambda: Converged("ab", 0),
     "saga": lambda: AllOrCompensated((1, 2)),
-    "saga_effects": lambda: SagaEffects((1, 2), is_ordered=True),
-    "saga_once": lambda: SagaOnce(is_delegated=False),
+    "saga_once": SagaOnce,
     "linearizable": lambda: Linearizable(REGISTER),
     "strict": lambda: Linearizable(REGISTER, is_strict=True),
     "sessions": observe_sessions,

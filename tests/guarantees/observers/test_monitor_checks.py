@@ -121,6 +121,8 @@ CASES = {
     "wrong compensation": saga("step(0); step(1); compensate(0); compensate(1); end"),
     "missing step": saga("step(a); end", history="saga<Step>"),
     "open saga": saga("step(0)"),
+    "repeated step": saga("step(0); step(0); step(1); end"),
+    "step not exactly once": Case("saga<0..1>", "exactly_once(h)", "1: h.begin; step(0); step(0)"),
     "late effect": effects("end; step(0); step(1)"),
     "undone success": effects("step(0); step(1); end; compensate(1); compensate(0)"),
     "large steps": effects("step(16); compensate(17); end", history="saga<16..17>"),

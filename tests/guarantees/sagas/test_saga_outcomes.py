@@ -16,13 +16,13 @@ EVENTS = {f"{name}({step})": (name, step) for name in ("step", "cancel") for ste
 EVENTS |= {f"end({outcome})": ("end", outcome) for outcome in ("false", "true, {2}")}
 
 
-def is_allowed(history, event, is_delegated):
+def is_allowed(history, event):
     """The definition: may an event follow a correct history?"""
     name, argument = event
     live = in_effect(history)
     has_ended = any(earlier == "end" for earlier, _ in history)
     if name == "step":
-        return not has_ended and not (is_delegated and argument in [step for _, step in history])
+        return not has_ended and argument not in [step for _, step in history]
     if name == "cancel":
         return argument not in live or (argument == live[-1] and not has_ended)
     return {"false": not live, "true, {2}": 2 in live}[argument]
@@ -46,7 +46,7 @@ def test_observers_and_monitors_follow_the_definition(spec, saga):
     for history, state, sample in pending:
         for number, event in enumerate(EVENTS.values()):
             after, sample_after = take(exact, state, number), take(cheap, sample, number)
-            is_correct = is_allowed(history, event, saga != "h")
+            is_correct = is_allowed(history, event)
             assert (safety not in violated(exact, after)) == is_correct, (history, event)
             assert violated(exact, after) <= violated(cheap, sample_after), (history, event)
             if is_correct and len(history) < 3:

@@ -5,10 +5,11 @@ from itertools import product
 
 import pytest
 
-from dsmc.base.diagnostics import Mistakes
+from dsmc import Options, check, load
 from dsmc.histories.observing.observers import VIOLATED, HistoryEvent
 from dsmc.histories.observing.saga_repeats import SagaOnce
-from dsmc.histories.observing.sagas import AllOrCompensated, SagaEffects
+from dsmc.histories.observing.sagas import AllOrCompensated
+from dsmc.reduce.plan import Reductions, at_once
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import ROOT, system_of, words
 from tests.support.sagas import in_effect, write_run
@@ -35,10 +36,8 @@ def is_safe(history, required, placement):
         return False
     for place, (f, n) in enumerate(history):
         before = history[:place]
-        live, is_failing = in_effect(before), any(f == "compensate" for f, _ in before)
-        if placement == "local":
-            is_misplaced = END in before or is_failing if f == "step" else live[-1:] != [n]
-        elif f == "step":
+        live = in_effect(before)
+        if f == "step":
             is_misplaced = {("step", n), ("compensate", n), END} & {*before}
         else:
             is_misplaced = placement == "ordered" and n in live[:-1]
@@ -49,10 +48,9 @@ def is_safe(history, required, placement):
 
 @pytest.mark.not_in_ci(but=["ordered"])
 @pytest.mark.parametrize("required", [(), (1, 2, 3)])
-@pytest.mark.parametrize("placement", ["local", "ordered", "any order"])
+@pytest.mark.parametrize("placement", ["ordered", "any order"])
 def test_the_observer_agrees_with_the_definition(required, placement):
-    observer = SagaEffects(required, is_ordered=placement == "ordered")
-    observer = AllOrCompensated(required) if placement == "local" else observer
+    observer = AllOrCompensated(required, is_ordered=placement == "ordered")
     pending = [((), observer.initial)]
     while pending:
         history, memory = pending.pop()
@@ -60,7 +58,7 @@ def test_the_observer_agrees_with_the_definition(required, placement):
         assert (
             observer.step(memory, HistoryEvent("rest", (None, 0))) is not VIOLATED
         ) == is_settled
-        for f, n in EVENTS if len(history) < (7 if placement == "local" else 5) else ():
+        for f, n in EVENTS if len(history) < 5 else ():
             longer = (*history, (f, n))
             after = observer.step(memory, HistoryEvent("does", ("A", 0), None, f, n))
             assert (after is not VIOLATED) == is_safe(longer, required, placement), longer
@@ -73,7 +71,6 @@ def test_the_observer_agrees_with_the_definition(required, placement):
     [
         (".step(a); .step(b); .end", None),
         (".step(a); .compensate(b); .compensate(a); .compensate(a); .end", None),
-        ("h[(A.1, 1)].compensate(a); h[self].end; .step(a); .step(b); .end", None),
         (".end; .step(a)", "late step"),
         (".step(a); .step(a)", "duplicate step"),
         (".compensate(a); .step(a)", "compensation overtakes its step"),
@@ -82,20 +79,51 @@ def test_the_observer_agrees_with_the_definition(required, placement):
         (".step(a); .end", "missing compensation"),
         (".step(a); .step(b)", "missing compensation"),
         (".step(a); .step(b); .end; .compensate(b)", "compensation after success"),
-        ("h.step(a); h.step(b); h.end; h.compensate(b)", "compensation after success"),
-        ("h.step(a); h.end", "missing compensation"),
+        (".step(a); .compensate(a); .step(b); .compensate(b); .end", None),
+        (".step(a); .compensate(a); .step(b); .end", "missing compensation"),
+        (".step(a); .compensate(a); .step(b); .end(true, {b})", None),
+        (".step(a); .compensate(a); .step(a); .end(true, {a})", "step after its compensation"),
+        (".cancel(a); .step(a)", "compensation overtakes its step"),
+        (".step(a); .end(true, {a}); .compensate(b)", None),
     ],
 )
-def test_anomalies_are_named(checked, events, anomaly):
-    trace = checked(write_run(events)).result("all_or_compensated_at_rest").trace
+@pytest.mark.parametrize("recorder", ["h[A.1]", "h"], ids=["named", "plain"])
+def test_anomalies_are_named(checked, recorder, events, anomaly):
+    text = write_run(events).replace("h[A.1]", recorder)
+    trace = checked(text).result("all_or_compensated_at_rest").trace
     assert (trace and trace.diagnosis.name) == anomaly
+
+
+def test_each_saga_has_its_own_steps(checked):
+    text = write_run("h[(A.1, 1)].compensate(a); h[self].end; .step(a); .step(b); .end")
+    assert words(checked(text))["all_or_compensated"] == "holds"
+
+
+#: Two threads of a node each perform the one step of its saga.
+TWO_THREADS = """history h: saga<1..1>
+role Shop {
+  var charges: 0..2 = 0
+  on start { h.begin }
+  process first { atomic { h.step(1); charges += 1 } }
+  process second { atomic { h.step(1); charges += 1 } }
+  fair action finish when charges == 2 { h.end }
+}
+guarantee all_or_compensated(h) excuses exactly_once"""
+
+
+@pytest.mark.parametrize(
+    "reductions", [Reductions.none(), at_once(Reductions())], ids=["observer", "monitor"]
+)
+def test_a_plain_step_takes_effect_at_most_once(spec, reductions):
+    (job,) = load(spec(TWO_THREADS))
+    result = check(job, Options(reductions=reductions)).result("all_or_compensated")
+    assert result.trace.diagnosis.name == "duplicate step"
 
 
 def test_compensations_may_run_in_any_order(checked):
     text = write_run(".step(a); .step(b); .compensate(a); .compensate(b); .end", ", any_order")
     assert set(words(checked(text)).values()) == {"holds"}
-    with pytest.raises(Mistakes, match="name the orchestrator"):
-        checked(text.replace("h[A.1]", "h"))
+    assert set(words(checked(text.replace("h[A.1]", "h"))).values()) == {"holds"}
 
 
 def test_the_explanation_names_the_service_and_the_timeout(checked):
@@ -157,18 +185,17 @@ def test_a_placement_that_cannot_see_the_effects_is_warned_of(
 LEGAL = re.compile("(cancel)*(step(compensate)?(cancel)*)?")
 
 
-@pytest.mark.parametrize("is_delegated", [False, True])
-def test_the_observer_follows_the_definition(is_delegated):
+def test_the_observer_follows_the_definition():
     events = [
         HistoryEvent("does", ("Shop", thread), method=method, value=step)
         for thread, step in ((0, 1), (0, 2), (1, 1))
         for method in ("step", "compensate", "cancel")
     ]
-    observer = SagaOnce(is_delegated=is_delegated)
+    observer = SagaOnce()
     for history in product(events, repeat=4):
         state, texts = observer.initial, {}
         for event in history:
-            key = event.client if is_delegated else None, event.value
+            key = event.client, event.value
             texts[key] = texts.get(key, "") + event.method
             if state is not VIOLATED:
                 state = observer.step(state, event)

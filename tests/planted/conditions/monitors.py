@@ -158,18 +158,15 @@ FAULTS = {
         f"{_NOTICED}[large steps]",
         Edit(_SAGAS, "x.equal(step, number)", "x.equal(step, x.number(0))"),
     ),
-    "monitors: no step is late": Fault(
-        f"{_NOTICED}[late step]", Edit(_SAGAS, "alarm_if(is_late)", "alarm_if(x.FALSE)")
-    ),
-    "monitors: the latest step is compensated": Fault(
-        f"{_NOTICED}[wrong compensation]",
-        Edit(_SAGAS, "differs(this_and_later, this_step)", "x.FALSE"),
-    ),
     "monitors: a saga has all its steps": Fault(
         f"{_NOTICED}[missing step]", Skip(_SAGAS, "_has_all_steps", "x.TRUE")
     ),
-    "monitors: every saga ends": Fault(
-        f"{_NOTICED}[open saga]", Skip(_SAGAS, "SagaMonitor.is_unfinished", "x.FALSE")
+    "monitors: no step takes effect twice": Fault(
+        f"{_NOTICED}[repeated step]", Edit(_SAGAS, "disj(is_in_effect, is_late,", "disj(is_late,")
+    ),
+    "monitors: the latest step is compensated": Fault(
+        f"{_NOTICED}[wrong compensation]",
+        Edit(_SAGAS, "conj(is_in_effect, is_out_of_order)", "x.FALSE"),
     ),
     "monitors: no effect is late": Fault(
         f"{_NOTICED}[late effect]", Edit(_SAGAS, "disj(is_compensated, has_ended)", "x.FALSE")
@@ -179,13 +176,13 @@ FAULTS = {
         Edit(_SAGAS, "conj(has_ended, is_nonempty(in_effect))", "x.FALSE"),
     ),
     "monitors: no saga ends with partial effects": Fault(
-        f"{_NOTICED}[partial effects]", Skip(_SAGAS, "SagaEffectMonitor._is_partial", "x.FALSE")
+        f"{_NOTICED}[partial effects]", Skip(_SAGAS, "SagaMonitor._is_partial", "x.FALSE")
     ),
     "monitors: no effect is left over": Fault(
-        f"{_NOTICED}[open effects]", Skip(_SAGAS, "SagaEffectMonitor.is_unfinished", "x.FALSE")
+        f"{_NOTICED}[open effects]", Skip(_SAGAS, "SagaMonitor.is_unfinished", "x.FALSE")
     ),
     "monitors: no step is repeated": Fault(
-        f"{_STRICTER}[double charge-False]",
+        f"{_NOTICED}[step not exactly once]",
         Edit(_SAGAS, "is_subset(this_step, read(self._performed, *saga))", "x.FALSE"),
     ),
     "monitors: every compensation has its step": Fault(

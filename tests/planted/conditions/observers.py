@@ -105,28 +105,15 @@ _EDITS: dict[str, Edit | Skip] = {
     "convergent: a silent replica misses an update": Edit(
         _REPLICATION, 'event.method == "apply"', "False"
     ),
-    "saga: no step after a failure": Edit(_SAGAS, '"step" if saga.has_failed', '"step" if False'),
-    "saga: no step after the end": Edit(
-        _SAGAS, 'return Breach("step after the end", clause, this_event)', "return None"
-    ),
-    "saga: a compensation has a step": Edit(_SAGAS, "event.value not in saga.active", "False"),
-    "saga: the newest step is undone first": Skip(_SAGAS, "AllOrCompensated._check_order", "None"),
-    "saga: success is final": Edit(_SAGAS, "saga.has_ended and is_undone", "False"),
-    "saga: a failed saga is undone": Edit(_SAGAS, "saga.active and saga.has_failed", "False"),
-    "saga: success needs every step": Skip(_SAGAS, "AllOrCompensated._list_missing", "[]"),
     "saga: no saga rests half done": Skip(_SAGAS, "AllOrCompensated.find_omission", "None"),
-    "saga_effects: no step twice": Edit(_SAGAS, "if step in saga.active:", "if False:"),
-    "saga_effects: no step after its compensation": Edit(_SAGAS, "step in saga.undone", "False"),
-    "saga_effects: no overtaken step": Edit(_SAGAS, "step in saga.cancelled", "False"),
-    "saga_effects: no step after the end": Edit(_SAGAS, "elif saga.has_ended", "elif False"),
-    "saga_effects: the newest step is undone first": Skip(
-        _SAGAS, "SagaEffects._check_order", "None"
-    ),
-    "saga_effects: success is final": Edit(_SAGAS, "saga.has_ended and saga.active", "False"),
-    "saga_effects: a failed saga is undone": Edit(
-        _SAGAS, "(saga.has_failed or missing)", "missing"
-    ),
-    "saga_effects: success needs every step": Edit(
+    "saga: no step twice": Edit(_SAGAS, "if step in saga.active:", "if False:"),
+    "saga: no step after its compensation": Edit(_SAGAS, "step in saga.undone", "False"),
+    "saga: no overtaken step": Edit(_SAGAS, "step in saga.cancelled", "False"),
+    "saga: no step after the end": Edit(_SAGAS, "elif saga.has_ended", "elif False"),
+    "saga: the newest step is undone first": Skip(_SAGAS, "AllOrCompensated._check_order", "None"),
+    "saga: success is final": Edit(_SAGAS, "saga.has_ended and saga.active", "False"),
+    "saga: a failed saga is undone": Edit(_SAGAS, "(saga.has_failed or missing)", "missing"),
+    "saga: success needs every step": Edit(
         _SAGAS, "(saga.has_failed or missing)", "saga.has_failed"
     ),
     "saga_once: no step twice": Edit(_REPEATS, "and is_performed", "and False"),
@@ -371,7 +358,7 @@ FAULTS |= {
     ),
     "observers, sagas: a monitor knows what has begun": Fault(
         "guarantees/sagas/test_saga_begin.py::test_the_monitors_agree[at rest]",
-        Skip("reduce.monitors.sagas", "_Ending.begin", "()"),
+        Edit("reduce.monitors.sagas", "x.negation(read(self._ended, *saga))", "x.FALSE"),
     ),
     "observers, mirrors: the owner decides": Fault(
         _LAG, Edit(_OUTCOMES, "node == recovery.store", "False")

@@ -22,12 +22,14 @@ REMEDIES = {
         "excuses convergent_recovered", {"on restart {": "on restart { c.show(total());"}
     ),
     "saga_savepoint": Remedy(
-        "`end(true, required_steps)`",
+        "record each attempt as a step of its own",
         {
-            "s.end;": "s.end(true, 1..3);",
+            # Step 4 is the second attempt at step 2.
+            "1..3": "1..4",
+            "run(2)": "run(2 * attempt)",
+            "undo(2)": "undo(2 * attempt)",
+            "s.end;": "s.end(true, {1, 2 * attempt, 3});",
             "s.end\n": "s.end(false)\n",
-            # It also repeats a step on purpose, which the next report asks it to accept.
-            "\nguarantee ": "\nmodel main { expect all_or_compensated excuses exactly_once }\nguarantee ",
         },
     ),
     "work_queue": Remedy("b[Worker].deliver", {"b.deliver": "b[Worker].deliver"}),

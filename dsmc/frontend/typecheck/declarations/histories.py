@@ -357,11 +357,6 @@ def _is_known(
         help = f"add `guarantee no_blocking({of.name}, recovered)`"
         scope.problems.add("D303", node.span, message, help=help)
         return False
-    if of.object == "saga" and ANY_ORDER in words and ANY_ORDER in forms and not of.delegated:
-        message = f"`{ANY_ORDER}` applies only to a saga whose events name the orchestrator"
-        help = f"write `{of.name}[o].step(…)` where the step takes effect"
-        scope.problems.add("D303", node.span, message, help=help)
-        return False
     if of.is_saga and ANY_ORDER in words and SAGA_ORDER.name in words:
         message = f"`{ANY_ORDER}` allows what the clause `{SAGA_ORDER.name}` forbids"
         scope.problems.add("D303", node.span, message, help="remove one of them")

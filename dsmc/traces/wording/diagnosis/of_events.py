@@ -51,7 +51,7 @@ def diagnose_events(
     """Return the trace with its anomaly: an event that is wrong, or one that never happens."""
     observation = observe(observer, story)
     entries = entries[: observation.events_seen]
-    breach = _find_breach(observer, observation, entries)
+    breach = _find_breach(observer, observation)
     if breach is None:
         return replace(trace, reasons=list_events(entries))
     culprit = None if observation.violating is None else entries[-1]
@@ -104,25 +104,13 @@ def diagnose_events(
     )
 
 
-def _find_breach(
-    observer: Observer, observation: Observation, entries: Sequence[Entry]
-) -> Breach | None:
+def _find_breach(observer: Observer, observation: Observation) -> Breach | None:
     """Ask an observer what is wrong with the violating event, or else what is lacking at the end."""
     checker, memory = unwrap_endings(numbered(observer).remembers, observation.memory)
     violating = observation.violating
     if violating is None:
         return checker.find_omission(memory) if isinstance(checker, _NAMING_OMISSIONS) else None
-    if not isinstance(checker, _NAMING_EVENTS):
-        return None
-
-    breach = checker.find_breach(memory, violating)
-    if breach is None or breach.name != "spurious compensation":
-        return breach
-    if sum(_is_cited(entry, breach) for entry in entries) <= 1:
-        return breach
-    assert isinstance(checker, AllOrCompensated)
-    clause = checker.describe_repetition(memory, violating)
-    return replace(breach, name="duplicate compensation", clause=clause)
+    return checker.find_breach(memory, violating) if isinstance(checker, _NAMING_EVENTS) else None
 
 
 def _list_advice(
@@ -144,7 +132,9 @@ def _list_advice(
         is_failed_wait(trace, step) for step in trace.steps
     ):
         return []  # a saga that ends after a timeout has not left out steps on purpose
-    advice = checker.advise(observation.memory, observation.violating)
+    culprit = entries[-1]
+    is_own = trace.steps[culprit.step].lane == culprit.lane
+    advice = checker.advise(observation.memory, observation.violating, is_own=is_own)
     return [advice] if advice else []
 
 

@@ -281,16 +281,10 @@ def _list_in_effect(history, saga, until=None):
     steps = []
     for one in sorted(history.find(saga, "step") + history.find(saga, "compensate")):
         if until is None or one < until:
-            # An orchestrator that records its own steps may have one in effect twice.
-            replaces = one.method != "step" or history.declaration.delegated
-            if replaces and one.texts[0] in steps:
-                del steps[-1 - steps[::-1].index(one.texts[0])]
+            if one.texts[0] in steps:
+                steps.remove(one.texts[0])
             steps += one.texts[:1] if one.method == "step" else ()
     return steps
-
-
-def _read_saga(part):
-    return part if isinstance(part, str) else part()
 
 
 @REASON("{node} <performs step|compensates step|cancels step> {value} in {saga}")
@@ -310,20 +304,18 @@ def states_outcome(scene, client, outcome):
 )
 def contradicts_outcome(history, saga, outcome, steps):
     owner = saga()
-    if isinstance(owner, tuple) and not history.declaration.delegated:
-        owner = owner[0]
     ends = history.find(owner, "end", write(outcome == "success"))
     in_effect = [set(_list_in_effect(history, owner, end)) for end in ends]
     return any(map(steps().isdisjoint, in_effect)) if outcome == "success" else steps() in in_effect
 
 
 @REASON(
-    "If <the saga may go on after a compensation>, state success with"
-    " `end(true, required_steps)` and failure with `end(false)`.",
+    "If <the saga repeats> step {value} on purpose, record each attempt as a step of its own, and state"
+    " success with `end(true, required_steps)` and failure with `end(false)`.",
     "If <success does not need it>, name the steps that it needs: `end(true, steps)`.",
 )
-def fits_advice(scene, case):
-    return History(scene.run).find(None, "compensate" if "compensation" in case else "end")
+def fits_advice(scene, case, *step):
+    return History(scene.run).find(None, "compensate" if "repeats" in case else "end", *step)
 
 
 @REASON(
@@ -341,7 +333,7 @@ def repeats_an_event(scene, *_):
 def ends_without(scene, steps):
     history = History(scene.run)
     end = max(history.find(None, "end"))
-    saga = (end.node, end.thread) if history.declaration.delegated else end.node
+    saga = (end.node, end.thread)
     return steps().isdisjoint(_list_in_effect(history, saga, end))
 
 
@@ -364,24 +356,17 @@ def has_timed_out(scene, name, number):
     )
 
 
-@ANOMALY("{client} performed step {value} after it had <begun to compensate|ended the saga>")
 @ANOMALY(
     "in {saga}, step {value} took effect <twice|again after it had been compensated"
     "|after its compensation had already run|after the saga had ended>"
 )
 def is_late_step(history, saga, text, when):
-    saga = _read_saga(saga)
+    saga = saga()
     steps = history.find(saga, "step", text)
     if when == "twice":
         return steps[1:]
-    cause = ("end",) if "ended" in when else ("compensate", text)[: 1 if "begun" in when else 2]
+    cause = ("end",) if "ended" in when else ("compensate", text)
     return is_before(history.find(saga, *cause), steps) and len(steps) > ("again" in when)
-
-
-@ANOMALY("{client} compensated step {value}<, which was not in effect| twice>")
-def is_spurious_compensation(history, client, text, how):
-    events = history.find(client, "compensate", text)[how == " twice" :]
-    return any(text not in _list_in_effect(history, client, one) for one in events)
 
 
 @ANOMALY(
@@ -390,60 +375,41 @@ def is_spurious_compensation(history, client, text, how):
 )
 def is_extra_effect(history, text, saga, how):
     owner = saga()
-    if isinstance(owner, tuple) and not history.declaration.delegated:
-        owner = owner[0]  # all threads of a node work on one saga
     steps, compensations = (history.find(owner, method, text) for method in ("step", "compensate"))
     if "without" in how:
         return compensations and not is_before(steps, compensations[:1])
     return (compensations if "compensated" in how else steps)[1:]
 
 
-@ANOMALY("{client} compensated step {value} after its saga had ended in success")
-def is_late_compensation(history, saga, text):
-    ends = history.find(saga, "end")
-    is_success = not is_before(history.find(saga, "compensate"), ends[:1])
-    return is_success and is_before(ends, history.find(saga, "compensate", text))
-
-
 @ANOMALY("step {value} was compensated after {saga} had ended in success")
-def is_late_effect(history, text, saga):
-    return is_late_compensation(history, saga(), text)
+def is_late_compensation(history, text, saga):
+    ends = history.find(saga(), "end")
+    is_success = not is_before(history.find(saga(), "compensate"), ends[:1])
+    return is_success and is_before(ends, history.find(saga(), "compensate", text))
 
 
-@ANOMALY(
-    "{client} compensated step {value} before the later step {value}",
-    "in {saga}, step {value} was compensated while the later step {value} was still in effect",
-)
+@ANOMALY("in {saga}, step {value} was compensated while the later step {value} was still in effect")
 def is_out_of_order(history, saga, *texts):
-    events = history.find(_read_saga(saga), "compensate", texts[0])
-    lists = (_list_in_effect(history, _read_saga(saga), one) for one in events)
+    events = history.find(saga(), "compensate", texts[0])
+    lists = (_list_in_effect(history, saga(), one) for one in events)
     return any(texts in combinations(steps, 2) for steps in lists)
 
 
-@ANOMALY(
-    "{client} ended its saga without {steps}, but with {steps} still in effect",
-    "{saga} ended without {steps}, but with {steps} still in effect",
-)
+@ANOMALY("{saga} ended without {steps}, but with {steps} still in effect")
 def ends_partly(history, saga, missing, steps):
-    ends = history.find(_read_saga(saga), "end")
-    is_stated = any(steps() == {*_list_in_effect(history, _read_saga(saga), e)} for e in ends)
+    ends = history.find(saga(), "end")
+    is_stated = any(steps() == {*_list_in_effect(history, saga(), e)} for e in ends)
     return is_stated and not missing() & steps()
 
 
-@ANOMALY(
-    "{client} ended a failed saga without compensating {steps}",
-    "{saga} ended after a compensation, but with {steps} still in effect",
-)
+@ANOMALY("{saga} ended after a compensation, but with {steps} still in effect")
 def ends_failed(history, saga, steps):
-    return history.find(_read_saga(saga), "compensate") and ends_partly(history, saga, set, steps)
+    return history.find(saga(), "compensate") and ends_partly(history, saga, set, steps)
 
 
-@ANOMALY(
-    "{client} <neither> completes its saga nor compensates {steps}",
-    "{saga} <has failed|never ends>, and leaves {steps} in effect",
-)
+@ANOMALY("{saga} <has failed|never ends>, and leaves {steps} in effect")
 def is_unfinished(history, saga, how, steps):
-    saga = _read_saga(saga)
+    saga = saga()
     is_so = history.find(saga, "compensate") if "failed" in how else not history.find(saga, "end")
     return is_so and steps() == set(_list_in_effect(history, saga))
 
@@ -451,8 +417,6 @@ def is_unfinished(history, saga, how, steps):
 @ANOMALY("{saga} has begun, but can never end")
 def never_ends(history, saga):
     owner = saga()
-    if isinstance(owner, tuple) and not history.declaration.delegated:
-        owner = owner[0]
     return history.find(owner, "begin_saga") and not history.find(owner, "end")
 
 
