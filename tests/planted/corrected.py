@@ -40,6 +40,8 @@ CORRECTED_CONDITIONS = (
     "D811: a sample without a repeat refutes it",
 )
 
+_COMPLETENESS = "histories.observing.completeness"
+_PLAIN_STEP = "guarantees/sagas/test_sagas.py::test_a_plain_step_takes_effect_at_most_once"
 _UNSEEN = "guarantees/test_unseen_events.py"
 _COVERS = "guarantees/test_parts_at_rest.py::test_a_line_about_a_begun_saga_covers_its_part"
 _CALL_WAITS = "components/calls/test_call_waits.py::test_"
@@ -59,6 +61,24 @@ _DROPPED = "language/expressions/test_dropped_operands.py::test_"
 _LATER_PASS = "language/lowering/test_order_of_passes.py::test_verdict"
 
 CORRECTED = {
+    "0.16.0: a commit in a discarded step explains the rows": Fault(
+        "guarantees/transactions/test_recorded_transactions.py"
+        "::test_a_commit_in_a_discarded_step_explains_no_rows[disabled]",
+        Edit(
+            _COMPLETENESS,
+            "state = state._replace(committed=state.committed | {tx.shape})",
+            "globals().setdefault('seen', set()).add(tx.shape)",
+        ),
+        Edit(_COMPLETENESS, "return state.committed", "return globals().get('seen', set())"),
+    ),
+    "0.16.0: a plain step of a saga may take effect twice": Fault(
+        f"{_PLAIN_STEP}[observer]",
+        Edit("histories.observing.sagas", "if step in saga.active:", "if False:"),
+    ),
+    "0.16.0: each thread may repeat a plain step of a saga": Fault(
+        f"{_PLAIN_STEP}[monitor]",
+        Edit("frontend.lower.histories", "history.is_saga and not history.delegated", "False"),
+    ),
     "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
         f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
     ),

@@ -12,6 +12,7 @@ from dsmc.histories.observing.sagas import AllOrCompensated
 from dsmc.reduce.plan import Reductions, at_once
 from tests.support.agreement import assert_agree, assert_c_agrees
 from tests.support.common import ROOT, system_of, words
+from tests.support.name_errors import is_corrected
 from tests.support.sagas import in_effect, write_run
 
 # ----------------------------------------------------------------
@@ -118,6 +119,11 @@ def test_a_plain_step_takes_effect_at_most_once(spec, reductions):
     (job,) = load(spec(TWO_THREADS))
     result = check(job, Options(reductions=reductions)).result("all_or_compensated")
     assert result.trace.diagnosis.name == "duplicate step"
+
+
+def test_only_the_checkpoint_of_a_plain_saga_is_corrected(spec):
+    assert is_corrected(spec(TWO_THREADS), "plain-saga")
+    assert not is_corrected(spec(TWO_THREADS.replace("h.", "h[self].")), "plain-saga")
 
 
 def test_compensations_may_run_in_any_order(checked):

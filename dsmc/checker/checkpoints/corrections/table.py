@@ -724,4 +724,10 @@ CORRECTIONS: tuple[Correction, ...] = (
         "`refines` took a message in a constant, or a node in a key, for another with its number",
         spellings.converts_by_number,
     ),
+    Correction(
+        "plain-saga",
+        "a saga whose events name no orchestrator could repeat a step",
+        affected_guarantees.observes_plain_saga,
+        is_in_system=False,
+    ),
 )

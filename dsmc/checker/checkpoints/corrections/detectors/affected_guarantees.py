@@ -190,6 +190,16 @@ def may_hide_failed_observer(_: Job, system: System) -> bool:
     return bool(system.observers) and has_explore_while
 
 
+def observes_plain_saga(_: Job, system: System) -> bool:
+    """Return whether a guarantee judges a saga whose events name no orchestrator.
+
+    Earlier versions had other rules for it. Their systems also give its events the numbers of threads,
+    which the present observers would take for different sagas.
+    """
+    histories = (observer.history for observer in system.observers)
+    return any(history.is_saga and not history.delegated for history in histories)
+
+
 def has_unnamed_success(job: Job, _: System) -> bool:
     """Return whether a saga may end with an outcome other than `false`, without naming its steps."""
     calls = (node for node in list_nodes(job) if isinstance(node, ast.Call))
