@@ -9,6 +9,7 @@ from dsmc.checker.coverage.points import Sort
 from dsmc.checker.inputs.other_models import list_own_files
 from dsmc.checker.options import Options
 from dsmc.checker.review.dead_code import CheckedModel, find_dead_code
+from dsmc.checker.review.switched_on import list_switched_on
 from dsmc.engine.outcome import Engine, Limits
 from dsmc.frontend.variants import derive
 from dsmc.smt.workspace import new_workspace
@@ -18,7 +19,10 @@ from tests.support.laws.subject import MAX_STATES
 
 @new_workspace()
 def compare_with_coverage(job, engine):
-    """Code that a counted step runs is not dead. Without faults, which can cut a step off, the rest is."""
+    """Code that a counted step runs is neither dead nor switched off.
+
+    Without faults, which can cut a step off, the rest is dead.
+    """
     program = derive(job, properties=()).program
     counted = coverage(program, Limits(MAX_STATES))
     if not counted.statistics.complete:
@@ -31,7 +35,11 @@ def compare_with_coverage(job, engine):
     code = [pair for pair in counted.counts if pair[0].sort in (Sort.ACTION, Sort.STEP)]
     running = {point.span for point, steps in code if steps}
     idle = {point.span for point, _ in code if point.sort is Sort.ACTION} - running
-    for point in mark_entries(program).points:
+    marked = mark_entries(program)
+    switched_on = list_switched_on(marked)
+    for point in marked.points:
+        if point.span in running and point not in switched_on:
+            return differ("code that runs is called switched off", point.cite())
         if point.span in dead & running:
             return differ("code that runs is called dead", point.cite())
         if point.span in idle - dead and not program.faults:
