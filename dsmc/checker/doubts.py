@@ -21,7 +21,13 @@ from dsmc.base.frozen import replace
 from dsmc.base.limits import stop_only_in_phases
 from dsmc.checker.options import Report
 from dsmc.checker.results import NO_DOUBT, Result, Surprise
-from dsmc.checker.verdicts import has_counterexample, withhold_vacuous, withhold_verdict
+from dsmc.checker.verdicts import (
+    has_counterexample,
+    relies_on_all_runs,
+    withhold_vacuous,
+    withhold_verdict,
+)
+from dsmc.engine.outcome import Verdict
 
 
 class Verdicts(Protocol):
@@ -53,6 +59,8 @@ def apply_doubts(report: V) -> V:
     Raises `Mistakes` for an error, unless the check fails by a counterexample anyway. That run is real
     whatever the author meant, so its report is kept.
     """
+    if has_empty_bound(report.warnings):
+        report = _keep_shown_failures(report)
     failing = _list_failing(report)
     has_run = has_counterexample(failing) or any(
         unmet.counterexamples for unmet in report.surprises
@@ -69,6 +77,19 @@ def apply_doubts(report: V) -> V:
     of_doubts = () if has_run else describe_doubts(report.warnings)
     report = replace(report, results=results, surprises=(*report.surprises, *of_doubts))
     return apply_vacuity(report)
+
+
+def has_empty_bound(diagnostics: Iterable[Diagnostic]) -> bool:
+    """Return whether no state lies within `explore while`, so that the check has explored no step."""
+    return any(diagnostic.code == "D860" for diagnostic in diagnostics)
+
+
+def _keep_shown_failures(report: V) -> V:
+    """Drop the failures that no run shows, such as an unreachable goal or a wrong count of states."""
+    decided = (result for result in report.results if result.verdict is not Verdict.UNKNOWN)
+    shown = {result.name for result in decided if not relies_on_all_runs([result])}
+    kept = (unmet for unmet in report.surprises if unmet.property in shown or unmet.counterexamples)
+    return replace(report, surprises=tuple(kept))
 
 
 def find_withholding(diagnostics: Iterable[Diagnostic]) -> str:

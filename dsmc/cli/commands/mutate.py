@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
 import click
@@ -63,7 +63,7 @@ def mutate(jobs: Sequence[Job], options: Options, as_json: bool) -> None:
     for warning in dict.fromkeys(w for basis in bases.values() for w in basis.warnings):
         click.echo(render(warning), err=True)
     codes = [choose_code_of_doubts(basis.warnings) for basis in bases.values()]
-    sys.exit(worst([_code(found), *codes]))
+    sys.exit(worst([_code(found, bases.values()), *codes]))
 
 
 def _mutated(jobs: Sequence[Job], options: Options) -> Mutated:
@@ -93,11 +93,14 @@ def _find_bases(jobs: Sequence[Job], found: Mutated) -> dict[str, Basis]:
     return bases
 
 
-def _code(found: Mutated) -> int:
+def _code(found: Mutated, bases: Iterable[Basis]) -> int:
     from dsmc.analyses.mutation import Fate
+    from dsmc.checker.doubts import has_empty_bound
 
     if found.mistakes:
         return MISTAKE
+    if any(has_empty_bound(basis.warnings) for basis in bases):
+        return LIMIT  # a model that explores no step lets every mutant of a step survive
     if found.count(Fate.SURVIVED):
         return SURPRISE
     return LIMIT if found.count(Fate.UNKNOWN) or found.left else OK
