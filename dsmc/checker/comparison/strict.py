@@ -1,7 +1,7 @@
 """Judges what only all models of a spec show together.
 
-A property that is vacuous in every model is unknown, and a spec that no model checks is an error. Code that
-runs in no model fails the run, unless `--no-strict` is given.
+A property that is vacuous in every model is unknown, and a spec that no model checks is an error. A violation
+that no model accounts for fails the run. So does code that runs in no model, unless `--no-strict` is given.
 """
 
 from __future__ import annotations
@@ -20,8 +20,9 @@ from dsmc.base.interpreter import raised_limits, reserve_stack
 from dsmc.base.limits import enforce, stop_only_in_phases
 from dsmc.base.source import Span
 from dsmc.checker.cache.store import Cache
+from dsmc.checker.comparison.uncovered import PropertyOutcome, list_outcomes, refuse_uncovered
 from dsmc.checker.coverage.points import DeadCode, Sort
-from dsmc.checker.doubts import apply_vacuity, list_vacuous_names
+from dsmc.checker.doubts import apply_vacuity, has_empty_bound, list_vacuous_names
 from dsmc.checker.expectations import (
     describe_non_vacuity,
     is_optional_scenario,
@@ -53,7 +54,7 @@ from dsmc.ir.system import NoError
 from dsmc.smt.workspace import new_workspace
 
 # ---------------------------------------------------------------- suite
-# Judges what only all models of a spec show together: vacuous properties and dead code.
+# Judges what only all models of a spec show together: vacuous properties, uncovered violations and dead code.
 #
 # The handler of `SoldOut` may run only in the model with two orders, so no single model can be asked to
 # run it. The unit is therefore a file. Its declarations are judged after the last model that uses it,
@@ -83,6 +84,7 @@ class ModelSummary(NamedTuple):
     running: frozenset[Place]
     #: Whether it shows only counterexamples, which stay real however much code never runs.
     is_refuted: bool = False
+    outcomes: tuple[PropertyOutcome, ...] = ()
 
 
 class SuiteFindings(NamedTuple):
@@ -115,15 +117,15 @@ def summarise_model(report: Report) -> ModelSummary | None:
         isinstance(result.prop, NoError) and result.name in failing for result in report.results
     ):
         return None  # the model fails anyway, and code may seem dead only because the error cuts runs off
-    if any(warning.code == "D860" for warning in report.warnings):
-        return None  # `explore while` excludes every state, so all code would seem dead
+    if has_empty_bound(report.warnings):
+        return None  # all code would seem dead
     unmet = {surprise.expected for surprise in report.surprises}
     # `--vacuity error` has already made the model fail for the others.
     results = [r for r in report.results if describe_non_vacuity(r.name) not in unmet]
     properties = _list_vacuity(report.job, results)
     running = locate_running_code(report)
     is_refuted = has_counterexample(report.results) and not relies_on_all_runs(report.results)
-    return ModelSummary(report.statistics, properties, running, is_refuted)
+    return ModelSummary(report.statistics, properties, running, is_refuted, list_outcomes(report))
 
 
 def _list_vacuity(job: Job, results: Iterable[Result]) -> tuple[PropertyVacuity, ...]:
@@ -205,10 +207,14 @@ class SuiteReview:
         self._seconds[position] = seconds
 
     def list_missing(self, position: int) -> list[int]:
-        """Return the models that `conclude` needs to judge vacuity, and that have not been recorded."""
+        """Return the models that `conclude` needs to judge the properties, and that are not yet recorded."""
         summary = self._summaries.get(position)
-        properties = summary.properties if summary else ()
-        if all(prop.holds and prop.vacuous is Vacuous.NO for prop in properties):
+        if summary is None:
+            return []
+        are_exercised = all(
+            prop.holds and prop.vacuous is Vacuous.NO for prop in summary.properties
+        )
+        if are_exercised and all(outcome.is_accounted_for for outcome in summary.outcomes):
             return []  # this model alone clears them
         users = self._list_models_using(self._list_finished_files(position))
         return [other for other in users if other not in self._summaries]
@@ -218,25 +224,34 @@ class SuiteReview:
         vacuity = self.judge_vacuity(position)
         code = self._review_code(position)
         caveats = (*vacuity.caveats, *code.caveats)
-        return code._replace(caveats=caveats, failures=(*vacuity.failures, *code.failures))
+        failures = (*self._refuse_uncovered(position), *vacuity.failures, *code.failures)
+        return code._replace(caveats=caveats, failures=failures)
 
     def judge_vacuity(self, position: int) -> SuiteFindings:
         """Return a failure for each property of the finished files that no model exercises."""
-        files = set()
-        for file in self._list_finished_files(position):
-            is_recorded = self._summaries.keys() >= set(self._models_by_file[file])
-            if is_recorded and self._is_complete(file):
-                files.add(file)
-
         caveats = []
         failures = []
-        for failure in self._refuse_vacuous(files):
+        for failure in self._refuse_vacuous(self._list_summarised_files(position)):
             file = Place.from_span(failure.span).file
             if other := find_other_model(file, self._list_jobs(file)):
                 caveats.append(_describe_unjudged(failure, other))
             else:
                 failures.append(failure)
         return SuiteFindings(tuple(caveats), tuple(failures))
+
+    def _refuse_uncovered(self, position: int) -> Iterator[Surprise]:
+        """Yield a failure for each property of the finished files whose violation no model accounts for."""
+        files = self._list_summarised_files(position)
+        by_property: dict[tuple[Place, str], list[tuple[Job, PropertyOutcome]]] = defaultdict(list)
+        for other in self._list_models_using(files):
+            for outcome in self._get_summary(other).outcomes:
+                if outcome.place.file in files:
+                    by_property[outcome.place, outcome.name].append((self.jobs[other], outcome))
+
+        for (place, _), outcomes in by_property.items():
+            failure = refuse_uncovered(outcomes, self.jobs[position])
+            if failure and self._has_declared_models(place.file):
+                yield failure
 
     def _review_code(self, position: int) -> SuiteFindings:
         """Fail on code that runs in no model, and name in one note the code that this run cannot judge."""
@@ -275,12 +290,16 @@ class SuiteReview:
         return enforce(limits.seconds * len(self._list_models_using(files)), limits.memory)
 
     def _can_judge_code(self, file: str) -> bool:
-        """Return whether this run has every model of a file as it is declared, and is strict.
-
-        Otherwise code may seem dead that another model, constant or fault would run.
-        """
+        """Return whether this run is strict, and checks all properties in every model of a file."""
         if not self._options.fail_on_caveats or self._options.properties:
             return False
+        return self._has_declared_models(file)
+
+    def _has_declared_models(self, file: str) -> bool:
+        """Return whether this run has every model of a file as it is declared.
+
+        Otherwise another model, constant or fault might run the code that seems dead, or satisfy a property.
+        """
         jobs = self._list_jobs(file)
         if any(job.is_overridden for job in jobs) or not self._is_complete(file):
             return False
@@ -318,6 +337,15 @@ class SuiteReview:
         return {
             file for file, positions in self._models_by_file.items() if positions[-1] == position
         }
+
+    def _list_summarised_files(self, position: int) -> set[str]:
+        """Return the finished files of which this process has the summary of every model."""
+        files = set()
+        for file in self._list_finished_files(position):
+            is_recorded = self._summaries.keys() >= set(self._models_by_file[file])
+            if is_recorded and self._is_complete(file):
+                files.add(file)
+        return files
 
     def _list_models_using(self, files: Iterable[str]) -> list[int]:
         """Return the positions in `jobs` of the models that use any of the files."""

@@ -145,9 +145,10 @@ message Ping
 role A { action ping when N == 0 { send Ping to self } }
 invariant wrong { false }
 invariant known { N == 0 }
-model m { faults { crash A at most 1 }; expect known violated; expect states 2 }"""
+model m { faults { crash A at most 1 }; expect known violated; expect states 2 }
+model both { expect known violated; expect wrong violated }"""
     result = run(pytester, text, "--dsmc-no-strict")
-    result.assert_outcomes(passed=1)
+    result.assert_outcomes(passed=2)
     result.stdout.fnmatch_lines([
         "models.dsm::m: constants: N = 2; faults: crash A at most 1; network: unordered; warnings: D801*",
         "warning[[]D801]*",

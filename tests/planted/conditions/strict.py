@@ -5,6 +5,7 @@ from __future__ import annotations
 from tests.planted.edits import Edit, Fault, Skip
 
 _STRICT = "results/warnings/test_strict_checks.py::test_"
+_SWITCHED = "results/warnings/test_switched_off_code.py::test_"
 _GOALS = "properties/test_missed_goals.py::test_"
 _CACHED = "integration/ci/test_cached_suite.py::test_"
 _SHARED = "guarantees/test_shared_readings.py::test_"
@@ -57,6 +58,19 @@ FAULTS = {
     "strict: a stopped search for dead code is conclusive": Fault(
         f"{_STRICT}code_beyond_the_random_walks_is_found_by_a_search",
         Edit("checker.review.dead_code", "if not found.certain:", "if False:"),
+    ),
+    "strict: every variable keeps its initial value": Fault(
+        f"{_SWITCHED}a_guard_is_switched_off_if_no_state_satisfies_it",
+        Skip("checker.review.switched_on", "_passes_control"),
+    ),
+    "strict: a message is received in the state in which it was sent": Fault(
+        f"{_SWITCHED}a_send_is_unrelated_to_the_state_in_which_it_is_received",
+        Edit("checker.review.switched_on", '"earlier state."', '"state."'),
+    ),
+    "strict: an unknown result accounts for a violation": Fault(
+        "results/warnings/test_uncovered_violations.py"
+        "::test_a_model_that_stops_at_its_violation_shows_nothing",
+        Edit("checker.comparison.uncovered", "if result.verdict is Verdict.UNKNOWN:", "if False:"),
     ),
     "strict: other constants are judged as the declared ones": Fault(
         f"{_STRICT}python_does_not_judge_with_other_constants_or_faults",

@@ -80,7 +80,8 @@ def test_every_command_states_its_basis(run, command):
 
 def test_every_file_of_a_test_run_states_the_basis_and_the_gaps(run):
     properties = "invariant zero { n == 0 }\ninvariant low { n < 2 }\n"
-    Path("gap.dsm").write_text(COUNTER + properties + "model gap { expect low violated }")
+    models = "model gap { expect low violated }\nmodel other { expect zero violated; expect low violated }"
+    Path("gap.dsm").write_text(COUNTER + properties + models)
     Path("unused.dsm").write_text(COUNTER)
     result = run(
         "test --junit j.xml --sarif s.sarif --markdown m.md --html p.html --github --no-strict"

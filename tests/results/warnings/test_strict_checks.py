@@ -226,7 +226,8 @@ def test_a_reading_has_no_budget(run):
     [("expect bounded holds", 1), ("expect states 4", 1), ("expect small violated", 0)],
 )
 def test_an_uncovered_violation_fails_a_model_that_expects_none(run, lines, code):
-    write(f"{COUNTER}model m {{ {lines} }}")
+    both = "model both { expect small violated; expect tiny violated }"
+    write(f"{COUNTER}{both}\nmodel m {{ {lines} }}")
     result = run("test spec.dsm")
     assert result.exit_code == code
     assert ("tiny is violated, and no `expect`" in result.output) == (code == 0)
