@@ -78,6 +78,18 @@ CORRECTED = {
     "0.16.0: each thread may repeat a plain step of a saga": Fault(
         f"{_PLAIN_STEP}[monitor]",
         Edit("frontend.lower.histories", "history.is_saga and not history.delegated", "False"),
+    "0.16.0: a violation that no model expects passes": Fault(
+        "results/warnings/test_uncovered_violations.py::test_python_agrees_with_the_command",
+        Skip("checker.comparison.strict", "SuiteReview._refuse_uncovered", "iter(())"),
+    ),
+    "0.16.0: a handler is dead although the constants rule out its field": Fault(
+        "results/warnings/test_switched_off_code.py"
+        "::test_a_handler_is_switched_off_with_all_that_it_matches[field]",
+        Edit("checker.review.switched_on", "sent.condition, *are_equal", "sent.condition"),
+    ),
+    "0.16.0: an empty bound makes a goal unreachable": Fault(
+        "properties/test_empty_exploration_bounds.py::test_only_the_bound_is_blamed[unreachable goal-check]",
+        Edit("checker.doubts", "if has_empty_bound(report.warnings):", "if False:"),
     ),
     "0.13.0: a scenario is impossible for lack of a merged copy": Fault(
         f"{_SCENARIO}[one of two is lost]", Skip("traces.scenarios.merged", "_is_impossible")
