@@ -64,15 +64,25 @@ def convert(value, type, abstract):
         case datatypes.Option() if value is not None:
             value = Some([convert(value[0], type.element, abstract)])
         case datatypes.Collection():
-            value = [convert(element, type.element, abstract) for element in value]
+            converted = type.fit([convert(element, type.element, abstract) for element in value])
+            if len(converted) < len(value):
+                raise RangeError("two elements of a set have become one")
+            return converted
         case datatypes.MapType():
-            if isinstance(type.key, datatypes.Listed) and type.key.shape is Variant:
-                shared = {form.tag for form in abstract.messages}
-                value = [(key, entry) for key, entry in value if key[0] in shared]
-            value = [
-                (convert(k, type.key, abstract), convert(v, type.value, abstract)) for k, v in value
-            ]
+            value = list(convert_entries(value, type, abstract))
     return type.fit(value)
+
+
+def convert_entries(entries, type, abstract):
+    """Yield the entries of a map. A total one may have a default under a key that the abstract one lacks."""
+    for key, entry in entries:
+        converted = convert(entry, type.value, abstract)
+        try:
+            yield convert(key, type.key, abstract), converted
+        except RangeError:
+            is_partial = isinstance(type, datatypes.PartialMapType)
+            if is_partial or converted != type.value.make_default(Context(abstract.scope, None)):
+                raise
 
 
 def make_mapping(code, abstract):

@@ -60,11 +60,15 @@ def replace_placeholders(program: Program, lower: Callable[[Program], y.System])
             continue
         abstraction = abstractions[prop.name]
         fresh = Fresh(code_of(program))
-        fits, *values = _read_mapping(prop, fresh.suffix(f"s{len(program.variables)}"))
+        suffix = fresh.suffix(f"s{len(program.variables)}")
+        all_exist, keeps_entries, *values = _read_mapping(prop, suffix)
         abstract = lower_once(abstraction.program)
+        fits = conj(all_exist, keeps_entries)
         refines = y.Refinement(
             abstract, abstraction.variables, tuple(values), fits, abstraction.roles
         )
+        if keeps_entries != x.TRUE:
+            refines = replace(refines, loses_entry=conj(all_exist, x.negation(keeps_entries)))
 
         lowered: y.Property
         try:
@@ -77,7 +81,7 @@ def replace_placeholders(program: Program, lower: Callable[[Program], y.System])
 
 
 def _read_mapping(placeholder: y.Transition, suffix: str) -> list[x.Expr]:
-    """Return the condition that the mapped values fit their abstract types, and then those values."""
+    """Return the conditions that the mapped values exist and that they lose no entry, then those values."""
     assert placeholder.shown is not None
     mapping = x.children(placeholder.shown)[0]
     mapping = x.renamed(mapping, {name: name + suffix for name in x.bound_in(mapping)})

@@ -48,6 +48,7 @@ class Corrected(enum.Enum):
     OTHER_SPEC = enum.auto()
     MAPPED_DEFAULTS = enum.auto()
     SAME_NUMBER = enum.auto()
+    LOST_ENTRY = enum.auto()
 
 
 class Env(Frozen):

@@ -105,6 +105,11 @@ def _map_state(refines: y.Refinement, world: World) -> Iterator[object]:
             yield evaluate(value, world)
         except RangeError as error:
             raise RangeError(f"the mapping gives `{name}` no valid value: {error.reason}") from None
+    if evaluate(refines.loses_entry, world):
+        raise RangeError(
+            f"the mapping loses an entry: {refines.abstract.title} lacks its key,"
+            " or the fields that distinguish it from another"
+        )
     # A private message is the only value that is out of range without a range error.
     if not evaluate(refines.fits, world):
         raise RangeError(

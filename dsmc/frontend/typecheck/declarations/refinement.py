@@ -140,8 +140,10 @@ class _Refines:
         mappings = [mapping for mapping in mapped.values() if mapping]
         values = [mapping.value for mapping in mappings]
         all_exist = conj(*(mapping.exists for mapping in mappings))
+        keeps_entries = conj(*(mapping.keeps_entries for mapping in mappings))
         name = self._node.name
-        placeholder = y.Transition(name.text, _observe(all_exist, *values), doc).at(name.span)
+        observed = _observe(all_exist, keeps_entries, *values)
+        placeholder = y.Transition(name.text, observed, doc).at(name.span)
         return placeholder, self._build_abstraction(abstract, tuple(mapped))
 
     def _build_abstraction(self, abstract: Program, mapped: tuple[str, ...]) -> Abstraction:

@@ -72,6 +72,9 @@ def _convert(abstract: Scope, value: x.Lit, to: t.Type) -> x.Expr:
     converted = converter.convert(value, retype(to, rebound))
     if not evaluate(converted.exists, World({})):
         raise abstract_values.MismatchError("D615", f"its value is no `{t.show(to)}`")
+    if not evaluate(converted.keeps_entries, World({})):
+        reason = f"its value would lose an entry as a `{t.show(to)}`"
+        raise abstract_values.MismatchError("D615", reason)
     return x.Lit(evaluate(converted.value, World({})), to).at(value.span)
 
 

@@ -2,19 +2,26 @@
 
 The two specs declare their types separately, so messages, enum members and record fields match by name,
 and nodes by their role and their number in it.
+
+A conversion must not lose an entry, or the abstract invariants would say nothing about it. Two lock holders
+could look like one in two ways:
+
+1. A map has an entry for a node or a message that the abstract spec lacks (`_build_unmapped_keys_test`).
+2. Two elements of a set differ only in fields that the abstract spec lacks (`_convert_collection`).
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Mapping, Sequence
+from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple, TypeGuard
 
 from dsmc.frontend.typecheck import sparse_sets
+from dsmc.frontend.typecheck.expressions import defaults
 from dsmc.frontend.typecheck.scope import Corrected, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
-from dsmc.ir.build import any_of, apply, conj, is_node_of, narrowed
+from dsmc.ir.build import any_of, apply, conj, disj, get, is_node_of, narrowed
 from dsmc.ir.ops import Op
 from dsmc.ir.signatures import UNBOUNDED, join
 from dsmc.ir.total import fits
@@ -48,6 +55,10 @@ class Converted(NamedTuple):
 
     value: x.Expr
     exists: x.Expr = x.TRUE
+    #: The condition that no entry of a map or a set is lost. Evaluate it only where the value `exists`.
+    keeps_entries: x.Expr = x.TRUE
+    #: Whether the abstract type lacks some fields, so that different values may become equal.
+    drops_fields: bool = False
 
 
 class Converter:
@@ -111,18 +122,43 @@ class Converter:
         if isinstance(to, t.Map):
             key_type, value_type = t.parts(e.type)
             element = apply(Op.GET, e, self._find_key(each, key_type), type=value_type)
-        body, exists = self.convert(element, t.element_of(to) or t.parts(to)[-1])
-        if exists != x.TRUE:
-            exists = x.Fold(x.Quantifier.FORALL, binders, exists, t.BOOL)
+        body = self.convert(element, t.element_of(to) or t.parts(to)[-1])
 
         if t.is_sparse(to):
-            bag = x.Fold(x.Quantifier.BAG, binders, body, t.Bag(body.type))
-            return Converted(sparse_sets.from_bag(bag), exists)
+            bag = x.Fold(x.Quantifier.BAG, binders, body.value, t.Bag(body.value.type))
+            value = sparse_sets.from_bag(bag)
+        else:
+            value = x.Fold(_COMPREHENSIONS[type(to)], binders, body.value, to)
+
+        exists = _require_of_all(binders, body.exists)
         if isinstance(to, t.Seq | t.Bag) and to.bound is not None:
-            length_op = Op.LEN if isinstance(to, t.Seq) else Op.BAG_LEN
-            length = apply(length_op, e, type=t.Int(0, UNBOUNDED))
-            exists = conj(apply(Op.LE, length, x.number(to.bound)), exists)
-        return Converted(x.Fold(_COMPREHENSIONS[type(to)], binders, body, to), exists)
+            exists = conj(apply(Op.LE, _count_elements(e), x.number(to.bound)), exists)
+
+        keeps_own: x.Expr = x.TRUE
+        if isinstance(to, t.Map):
+            keeps_own = self._build_unmapped_keys_test(e, to)
+        elif t.element_of(to) and body.drops_fields:
+            keeps_own = x.equal(_count_elements(value), _count_elements(e))
+        if keeps_own != x.TRUE:
+            self._scope.corrected.add(Corrected.LOST_ENTRY)
+        keeps_entries = conj(keeps_own, _require_of_all(binders, body.keeps_entries))
+        return Converted(value, exists, keeps_entries, body.drops_fields)
+
+    def _build_unmapped_keys_test(self, e: x.Expr, to: t.Map) -> x.Expr:
+        """Return the condition that a map stores nothing under the keys that the abstract one lacks.
+
+        Such an entry must be absent. In a total map, it must have the default value of its type.
+        """
+        key_type, value_type = t.parts(e.type)
+        key = x.Local(self._scope.fresh("key"), key_type)
+        # Even a constant has all keys, whichever cases its values use.
+        has_counterpart = Converter(self._scope, self._roles).convert(key, to.key).exists
+        if has_counterpart == x.TRUE:
+            return x.TRUE
+
+        default = x.Lit(defaults.constant(self._scope, value_type, e.span), value_type)
+        binders = (x.Binder(key.name, key_type, x.whole(key_type), x.TRUE),)
+        return _require_of_all(binders, disj(has_counterpart, x.equal(get(e, key), default)))
 
     def _convert_variant(self, e: x.Expr, to: t.Type) -> Converted:
         """Convert a message, enum, option, tuple or record by a chain of conditions, one for each case."""
@@ -150,32 +186,27 @@ class Converter:
             else:
                 cases[source.number] = Converted(placeholder, exists=x.FALSE)
 
-        value, exists = cases.pop(min(cases))  # the first case needs no test
-        for number, case in cases.items():
-            is_enum = isinstance(e.type, t.Enum)
-            test = x.equal(held, x.Lit(number, e.type)) if is_enum else x.IsCase(held, number)
-            value = x.Cond(test, case.value, value, to)
-            if case.exists != exists:
-                exists = x.Cond(test, case.exists, exists, t.BOOL)
-
-        if exists != x.TRUE:
-            exists = x.Let(held.name, e, exists, t.BOOL)
-        return Converted(x.Let(held.name, e, value, to), exists)
+        return _join_cases(held, e, cases)
 
     def _convert_case(self, e: x.Expr, source: _Case, to: t.Type, target: _Case) -> Converted:
         """Convert a value of a known case, field by field. Further concrete fields are dropped."""
         if missing := [f"`{field}`" for field in target.fields if field not in source.fields]:
             raise MismatchError("D614", f"`{t.show(e.type)}` has no field {' or '.join(missing)}")
         if isinstance(to, t.Enum):
-            return Converted(x.Lit(target.number, to))
+            return Converted(x.Lit(target.number, to), drops_fields=bool(source.fields))
 
         fields = {
             name: x.Field(e, source.number, position, of)
             for position, (name, of) in enumerate(source.fields.items())
         }
         parts = [self.convert(fields[name], of) for name, of in target.fields.items()]
-        value = x.Make(to, tuple(part.value for part in parts), target.number)
-        return Converted(value, exists=conj(*(part.exists for part in parts)))
+        has_further_fields = len(source.fields) > len(target.fields)
+        return Converted(
+            x.Make(to, tuple(part.value for part in parts), target.number),
+            exists=conj(*(part.exists for part in parts)),
+            keeps_entries=conj(*(part.keeps_entries for part in parts)),
+            drops_fields=has_further_fields or any(part.drops_fields for part in parts),
+        )
 
     def _is_rebound(self, of: t.Type) -> bool:
         """Is this an abstract `Node` with a role that looks like a concrete one, but stands for another?"""
@@ -185,16 +216,16 @@ class Converter:
     def _find_compound_key(self, key: x.Local, to: t.Type) -> x.Expr:
         """Return the concrete key for an abstract one with messages or nodes in it.
 
-        The keys must correspond one to one. Only the entries of private messages are dropped.
+        The keys must correspond one to one, apart from private messages.
         """
         self._scope.corrected.add(Corrected.SAME_NUMBER)
         abstract_roles = {
             twin: role for role, twin in self._roles.items() if isinstance(twin, t.Role)
         }
         with suppress(MismatchError):
-            concrete, exists = Converter(self._scope, abstract_roles).convert(key, to)
-            if exists == x.TRUE and self._has_counterparts(to, key.type):
-                return concrete
+            concrete = Converter(self._scope, abstract_roles).convert(key, to)
+            if concrete.exists == x.TRUE and self._has_counterparts(to, key.type):
+                return concrete.value
         help = (
             "give the keys the same fields and ranges in both specs, or map each entry explicitly"
         )
@@ -251,6 +282,48 @@ class Converter:
         for test, node in reversed(cases):
             value = x.Cond(test, node, value, to)
         return Converted(x.Let(held.name, e, value, to), exists)
+
+
+def _require_of_all(binders: tuple[x.Binder, ...], condition: x.Expr) -> x.Expr:
+    if condition == x.TRUE:
+        return x.TRUE
+    return x.Fold(x.Quantifier.FORALL, binders, condition, t.BOOL)
+
+
+def _count_elements(collection: x.Expr) -> x.Expr:
+    collection = sparse_sets.unwrap(collection)
+    if isinstance(collection.type, t.Set):
+        return apply(Op.COUNT, collection, type=t.Int(0, t.MAX_DENSE))
+    length_op = Op.LEN if isinstance(collection.type, t.Seq) else Op.BAG_LEN
+    return apply(length_op, collection, type=t.Int(0, UNBOUNDED))
+
+
+def _join_cases(held: x.Local, e: x.Expr, cases: Mapping[int, Converted]) -> Converted:
+    """Return the conversion of a variant `e`, given that of each case. These call the variant `held`."""
+    first = cases[min(cases)]  # this one needs no test
+    is_enum = isinstance(e.type, t.Enum)
+    tested = [
+        (x.equal(held, x.Lit(number, e.type)) if is_enum else x.IsCase(held, number), case)
+        for number, case in cases.items()
+        if number != min(cases)
+    ]
+
+    def join_conditions(get_condition: Callable[[Converted], x.Expr]) -> x.Expr:
+        condition = get_condition(first)
+        for test, case in tested:
+            if get_condition(case) != condition:
+                condition = x.Cond(test, get_condition(case), condition, t.BOOL)
+        return x.TRUE if condition == x.TRUE else x.Let(held.name, e, condition, t.BOOL)
+
+    value = first.value
+    for test, case in tested:
+        value = x.Cond(test, case.value, value, first.value.type)
+    return Converted(
+        x.Let(held.name, e, value, first.value.type),
+        exists=join_conditions(lambda case: case.exists),
+        keeps_entries=join_conditions(lambda case: case.keeps_entries),
+        drops_fields=any(case.drops_fields for case in cases.values()),
+    )
 
 
 def _fail_outside_role(node: x.Expr, role: t.Type, to: t.Type) -> x.Expr:

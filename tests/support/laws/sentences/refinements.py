@@ -211,8 +211,11 @@ def make_other_changes(scene, titles, names=()):
     )
 
 
-@REASON("the mapping gives a message that {name} does not declare")
-def has_private_message(scene, _):
+@REASON(
+    "the mapping gives a message that {name} does not declare",
+    "the mapping loses an entry: {name} lacks its key, or the fields that distinguish it from another",
+)
+def does_not_fit(scene, _):
     return _follow(scene.run).image is None
 
 
