@@ -13,6 +13,14 @@ a property weaker, and the check then passes. So parentheses are required in two
    right side of `implies` before another one.
 2. The lines of a chain suggest another grouping than the precedence of its connectives.
 
+There is an exception to the first case. `exists x in S: p(x) and q` means the same in both groupings, even
+if S is empty, and so does `forall x in S: p(x) or q`. That needs three conditions:
+
+1. No operator precedes the quantifier, since it could cover q in only one grouping (`_Finder._check_end`).
+2. No other connective or quantifier lies around this one (`operands.list_movable_joints`).
+3. `p(x)` always has a value. Otherwise one grouping may stop at an early x, while the other goes on to an
+   undefined one. That depends on types, so `typecheck/expressions/regrouping.py` decides it.
+
 `operands.py` defines the terms.
 """
 
@@ -21,6 +29,7 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
 from math import inf
+from operator import attrgetter
 from typing import NamedTuple, TypeAlias
 
 from lark import Token
@@ -36,6 +45,7 @@ from dsmc.frontend.syntax.operands import (
     get_keyword,
     list_bound_names,
     list_joints,
+    list_movable_joints,
     list_shared_foralls,
     walk,
     walk_open_end,
@@ -68,18 +78,37 @@ class _Ambiguity(NamedTuple):
     parsed: _Reading
     other: _Reading
     label: str = ""
+    #: Whether the readings can differ only if an operand before the word is undefined.
+    needs_undefined: bool = False
+
+
+class AmbiguousFormulas(NamedTuple):
+    """The errors for the formulas of a file that have two readings."""
+
+    errors: list[Diagnostic]
+    #: By the place of a quantifier, the error that applies only if an operand in it may be undefined.
+    if_undefined: dict[Span, Diagnostic]
 
 
 def find_ambiguous_formulas(
     tree: Tree, tokens: Sequence[Token], source: Source
-) -> Iterator[Diagnostic]:
-    """Yield an error for each word at which a formula has two readings. The tree has no syntax error."""
+) -> AmbiguousFormulas:
+    """Return an error for each word at which a formula has two readings. The tree has no syntax error."""
     finder = _Finder(tokens)
+    found = AmbiguousFormulas([], {})
     reported = set()
-    for ambiguity in finder.search(tree):
-        if ambiguity.word.start_pos not in reported:
-            reported.add(ambiguity.word.start_pos)
-            yield finder.report(ambiguity, source)
+    for ambiguity in sorted(finder.search(tree), key=attrgetter("needs_undefined")):
+        if ambiguity.word.start_pos in reported:
+            continue
+        reported.add(ambiguity.word.start_pos)
+
+        error = finder.report(ambiguity, source)
+        if ambiguity.needs_undefined:
+            quantifier = ambiguity.formula
+            found.if_undefined[Span(source, quantifier.start, quantifier.end)] = error
+        else:
+            found.errors.append(error)
+    return found
 
 
 def _enclose(start: int, end: int) -> _Reading:
@@ -161,7 +190,19 @@ class _Finder:
     # ------------------------------------------------------------ constructs with an open end
 
     def _check_end(self, construct: Tree, keyword: str) -> Iterator[_Ambiguity]:
-        """Find the first connective before which a construct could end, and leave no name unbound."""
+        """Find the first connective at which the end of a construct matters, or else the first of all."""
+        ends = list(self._list_ends(construct, keyword))
+        movable = set() if construct in self._operands else list_movable_joints(construct)
+        harmful = [ambiguity for joint, ambiguity in ends if joint not in movable]
+        if harmful:
+            yield harmful[0]
+        elif ends:
+            _, first = ends[0]
+            label = f"{first.label}, which matters if something before it is undefined"
+            yield first._replace(label=label, needs_undefined=True)
+
+    def _list_ends(self, construct: Tree, keyword: str) -> Iterator[tuple[Tree, _Ambiguity]]:
+        """Yield each connective before which a construct could end, and leave no name unbound."""
         last_use = -1
         is_new_chain = True
         for part in walk_open_end(construct):
@@ -173,7 +214,7 @@ class _Finder:
                 left_end = get_child(joint, 0).outer_end
                 if last_use < left_end:
                     word = self._find_word(joint)
-                    yield _Ambiguity(
+                    ambiguity = _Ambiguity(
                         word,
                         f"`{keyword}` needs parentheses before `{word}`",
                         construct,
@@ -181,7 +222,7 @@ class _Finder:
                         other=_enclose(construct.start, left_end),
                         label=f"this may be inside or outside the `{keyword}`",
                     )
-                    return
+                    yield joint, ambiguity
             is_new_chain = not get_connective(part)
 
     def _check_exists(self, quantifier: Tree) -> Iterator[_Ambiguity]:

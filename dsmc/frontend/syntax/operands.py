@@ -18,6 +18,8 @@ _CONNECTIVES = {
     "binary_implies": "implies",
     "binary_iff": "iff",
 }
+#: The connective that can move out of each quantifier, even if its domain is empty.
+_MOVABLE = {"exists": "and", "forall": "or"}
 #: The rules whose last child is an operand.
 OPERATORS = frozenset({*_CONNECTIVES, "binary", "negated", "temporal"})
 #: The rules whose last child extends as far to the right as it can.
@@ -72,6 +74,29 @@ def list_joints(chain: Tree) -> list[Tree]:
             joints.append(node)
             waiting += (get_child(node, 0), get_child(node, -1))
     return sorted(joints, key=lambda joint: get_child(joint, 0).outer_end)
+
+
+def list_movable_joints(construct: Tree) -> set[Tree]:
+    """Return the connectives before which a quantifier could end without a change of its truth value.
+
+    These are the `and`s of an `exists`, and the `or`s of a `forall`. Around them may lie only more of the
+    same, a `let`, or the premise of a `forall`: `p implies q or r` is the same as `not p or q or r`.
+    """
+    keyword = get_keyword(construct)
+    if keyword not in _MOVABLE:
+        return set()
+
+    movable = set()
+    waiting = [construct]
+    while waiting:
+        node = waiting.pop()
+        has_premise = keyword == "forall" and get_connective(node) == "implies"
+        if get_connective(node) == _MOVABLE[keyword]:
+            movable.add(node)
+            waiting += (get_child(node, 0), get_child(node, -1))
+        elif get_keyword(node) == keyword or node.rule == "value_with_locals" or has_premise:
+            waiting.append(get_child(node, -1))
+    return movable
 
 
 def list_bound_names(node: Tree) -> set[str]:

@@ -113,6 +113,8 @@ def scope_of(
     for expanded in (parsed for parsed in files if isinstance(parsed, Expanded)):
         scope.internals |= expanded.internals
         scope.unseen_files |= expanded.unseen_files
+        for parsed in expanded.files:
+            scope.ambiguous_if_undefined |= parsed.ambiguous_if_undefined
     written = [(item, parsed) for parsed in files for item in parsed.file.items]
     items = [(item, parsed) for item, parsed in written if declare(scope, item)]
     _instantiate(scope, instance)

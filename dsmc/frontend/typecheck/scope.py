@@ -199,6 +199,8 @@ class Scope:
         self.looking: set[str] = set()  # the functions that look at the state
         #: The doubts about patterns and notation that could be meant either way.
         self.ambiguities: list[Diagnostic] = []
+        #: By the place of a quantifier, the error that applies if an operand in it may be undefined.
+        self.ambiguous_if_undefined: dict[Span, Diagnostic] = {}
         #: The constructs of this spec to which earlier releases gave a wrong meaning.
         self.corrected: set[Corrected] = set()
         self.busy: list[str] = []  # what is being checked, the innermost last

@@ -72,6 +72,51 @@ AMBIGUOUS = [
         "exists k in S: let v = k: f(v) and g(v)",
         "exists k in S: let v = k: (f(v) implies g(v))",
     ),
+    (
+        "not exists k in S: f(k) and p",
+        "(exists k in S: f(k)) and p",
+        "exists k in S: (f(k) and p)",
+    ),
+    (
+        "q implies forall k in S: f(k) or p",
+        "(forall k in S: f(k)) or p",
+        "forall k in S: (f(k) or p)",
+    ),
+    (
+        "always exists k in S: f(k) and p",
+        "(exists k in S: f(k)) and p",
+        "exists k in S: (f(k) and p)",
+    ),
+    (
+        "exists k in S: f(k) and p or q",
+        "(exists k in S: f(k)) and p or q",
+        "exists k in S: (f(k) and p or q)",
+    ),
+    (
+        "exists k in S: f(k) or g(k) and p",
+        "(exists k in S: f(k) or g(k)) and p",
+        "exists k in S: (f(k) or g(k) and p)",
+    ),
+    (
+        "forall k in S: f(k) or p and q",
+        "(forall k in S: f(k) or p) and q",
+        "forall k in S: (f(k) or p and q)",
+    ),
+    (
+        "forall k in S: f(k) or p implies q",
+        "(forall k in S: f(k)) or p implies q",
+        "forall k in S: (f(k) or p implies q)",
+    ),
+    (
+        "forall k in S: exists j in S: j > k and p",
+        "(forall k in S: exists j in S: j > k) and p",
+        "forall k in S: exists j in S: (j > k and p)",
+    ),
+    (
+        "exists k in S: not let v = f(k): v and p",
+        "(exists k in S: not let v = f(k): v) and p",
+        "exists k in S: not let v = f(k): (v and p)",
+    ),
     ("not let v = x: v or p", "(let v = x: v) or p", "let v = x: (v or p)"),
     ("x == the k in S: f(k) and p", "(the k in S: f(k)) and p", "the k in S: (f(k) and p)"),
     (
@@ -134,6 +179,15 @@ def test_the_second_fix_keeps_the_grouping(formula):
         "forall k in S: let v = f(k): v > 0 and v < 3",
         "exists k in S: forall j in S: f(j) implies j < k",
         "let v = x: v > 0 and p",
+        "exists k in S: f(k) and p and q",
+        "exists k in S where g(k): f(k)\nand p",
+        "exists k in S: exists j in S: let v = j + k: v > 0 and p",
+        "exists k in S: f(k) and forall j in S: f(j) or g(j)",
+        "forall k in S: exists j in S: j > k and f(k)",
+        "forall k in S: f(k) and g(k) or p",
+        "forall k in S: f(k) implies g(k) or p",
+        "forall k in S: (always f(k)) or (eventually p)",
+        "not (forall k in S: f(k) or p)",
         "if p and q then r or s else t",
         "if p then q else forall k in S: f(k) or g(k)",
         "p and q implies r or s",
@@ -169,8 +223,62 @@ def test_a_formula_with_one_reading_is_accepted(formula):
     ],
 )
 def test_the_rule_applies_to_every_expression(spec, place):
-    text = "var x: bool\nvar s: set<1..2>\n" + place % "exists k in s: k > 1 and x"
+    text = "var x: bool\nvar s: set<1..2>\n" + place % "exists k in s: k > 1 or x"
     (error,) = list_errors(spec(text))
+    assert error.startswith("`exists` needs parentheses before `or`")
+
+
+PARTIAL = """var p: bool
+var s: set<1..2>
+var seen: map<1..2, bool>
+var vote: map<1..2, option<bool>>
+var later: option<set<1..2>>
+var log: seq<bool, 2>
+fun has_seen(k: 1..2) = seen[k]
+fun has_agreed(k: 1..2) = vote[k]?
+"""
+
+
+@pytest.mark.parametrize(
+    ("formula", "is_refused"),
+    [
+        ("exists k in s: seen[k] and p", False),
+        ("exists k in s: has_seen(k) and p", False),
+        ("exists k in s: vote[k] != none and vote[k]? and p", False),
+        ("exists i in 0..log.len - 1: exists k in s: log[i] == seen[k] and p", False),
+        ("forall k in s: seen[k] or log[0] or not vote[1]?", False),
+        ("forall k in later?: seen[k] or p", False),
+        ("forall k in 1..2: (always seen[k]) or (eventually log[0])", False),
+        ("exists k in s: vote[k]? and p", True),
+        ("exists k in s: vote[k]? and p and p", True),
+        ("exists k in s: log[k] and k in 1..2 and p", True),
+        ("forall k in s: has_agreed(k) or p", True),
+        ("forall k in s where vote[k]?: seen[k] or p", True),
+        ("forall k in s: vote[k]? implies seen[k] or p", True),
+        ("forall k in s: let v = vote[k]?: v or p", True),
+        ("forall k in s, j in 0..2 div (k - 1): j == k or p", True),
+        ("forall k in s: forall j in s: log[j] == seen[k] or p", True),
+        ("forall k in 1..2: vote[k]? or (eventually p)", True),
+    ],
+)
+def test_the_groupings_differ_if_an_earlier_operand_may_be_undefined(spec, formula, is_refused):
+    errors = list_errors(spec(f"{PARTIAL}ltl claim {{ always ({formula}) }}"))
+    assert ["needs parentheses" in error for error in errors] == [True] * is_refused
+
+
+@pytest.mark.parametrize(
+    "place",
+    [
+        "fun f(): bool = %s",
+        "role R { process { await %s } }",
+        "component C { var p: bool; var log: seq<bool, 2>; action a when %s { skip } }\n"
+        "role R { use c: C }",
+        "model m { explore while %s }",
+    ],
+)
+def test_an_undefined_operand_is_found_in_every_expression(spec, place):
+    variables = "" if place.startswith("component") else PARTIAL
+    (error,) = list_errors(spec(variables + place % "exists k in 0..1: log[k] and p"))
     assert error.startswith("`exists` needs parentheses before `and`")
 
 

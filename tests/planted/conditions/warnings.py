@@ -15,6 +15,7 @@ _DROPPED = "results/warnings/test_dropped_doubts.py::test_"
 _CONFIRMING = "checker.review.hazards.pitfalls"
 _LAST_WRITES = "frontend.pitfalls.last_writes"
 _SET_ORDER = "checker.review.set_order"
+_GROUPING = "language/syntax/test_formula_grouping.py::test_"
 _COUNTS = "language/messages/test_message_counts.py::test_"
 _REPEATS = "language/messages/test_quorum_diagnostics.py::test_"
 _RUN_COUNTS = "frontend.pitfalls.run_counts"
@@ -224,6 +225,14 @@ FAULTS = {
     "D851: no event follows a commit": Fault(
         "guarantees/sagas/test_saga_late_events.py::test_an_event_that_stands_for_the_rows_is_reported",
         Skip("frontend.pitfalls.late_steps", "_LateEvents._note_event", "facts"),
+    ),
+    "D111: an operator may precede the quantifier": Fault(
+        f"{_GROUPING}the_error_shows_both_readings",
+        Edit("frontend.syntax.grouping", "set() if construct in self._operands else ", ""),
+    ),
+    "D111: every operand has a value": Fault(
+        f"{_GROUPING}the_groupings_differ_if_an_earlier_operand_may_be_undefined",
+        Skip("frontend.typecheck.expressions.regrouping", "refuse_undefined_operand"),
     ),
     "D827: a reply answers any handler": Fault(
         f"{_SPELLINGS}a_reply_belongs_to_its_own_handler",

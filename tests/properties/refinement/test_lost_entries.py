@@ -140,6 +140,7 @@ def test_the_entries_of_a_replaced_role_are_not_dropped(spec):
 @pytest.mark.parametrize(
     ("name", "mapping"),
     [
+        ("partial map of nodes", "x = x.remove(Admin)"),
         ("total map of nodes", "x = [n: x[n] for n in Server]"),
         ("total map of messages", "x = x with [Log: false]"),
         ("set of records", "x = {grant with { id: 0 } for grant in x}"),

@@ -17,7 +17,7 @@ from dsmc.frontend.syntax.spans import join_lines
 from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON
-from dsmc.frontend.typecheck.expressions import binding
+from dsmc.frontend.typecheck.expressions import binding, regrouping
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import temporal as f
@@ -99,7 +99,9 @@ class _Each(Frozen):
 
 def _quantified(scope: Scope, written: ast.Quantified, env: Env) -> Formula:
     binders, inner = binding.bind(scope, written.binders, None, env)
-    return unroll(scope, written.word, binders, formula(scope, written.body, inner), written.span)
+    body = formula(scope, written.body, inner)
+    regrouping.refuse_undefined_operand(scope, written, binders, f.conditions(body))
+    return unroll(scope, written.word, binders, body, written.span)
 
 
 def unroll(

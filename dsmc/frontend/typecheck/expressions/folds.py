@@ -7,7 +7,7 @@ from dsmc.frontend.syntax import ast
 from dsmc.frontend.typecheck import expressions
 from dsmc.frontend.typecheck.conversion import POISON
 from dsmc.frontend.typecheck.elsewhere import a_function, suggest_key
-from dsmc.frontend.typecheck.expressions import binding, extrema
+from dsmc.frontend.typecheck.expressions import binding, extrema, regrouping
 from dsmc.frontend.typecheck.scope import Env, Scope
 from dsmc.ir import expr as x
 from dsmc.ir import types as t
@@ -22,6 +22,7 @@ def quantified(scope: Scope, e: ast.Quantified, env: Env) -> x.Expr:
     if any(isinstance(b.type, t.Unknown) for b in binders):
         return POISON
     if quantifier in (x.Quantifier.FORALL, x.Quantifier.EXISTS):
+        regrouping.refuse_undefined_operand(scope, e, binders, [body])
         return x.Fold(quantifier, binders, body, t.BOOL)
     if len(binders) != 1:
         scope.problems.add(
