@@ -42,6 +42,12 @@ CORRECTED_CONDITIONS = (
 
 _COMPLETENESS = "histories.observing.completeness"
 _PLAIN_STEP = "guarantees/sagas/test_sagas.py::test_a_plain_step_takes_effect_at_most_once"
+_LOST_ENTRY = (
+    "properties/refinement/test_lost_entries.py::test_a_lost_entry_violates_the_refinement"
+)
+_BOUNDED_FAULT = (
+    "results/warnings/test_bounded_faults.py::test_a_fault_must_strike_within_the_bound"
+)
 _UNSEEN = "guarantees/test_unseen_events.py"
 _COVERS = "guarantees/test_parts_at_rest.py::test_a_line_about_a_begun_saga_covers_its_part"
 _CALL_WAITS = "components/calls/test_call_waits.py::test_"
@@ -78,6 +84,7 @@ CORRECTED = {
     "0.16.0: each thread may repeat a plain step of a saga": Fault(
         f"{_PLAIN_STEP}[monitor]",
         Edit("frontend.lower.histories", "history.is_saga and not history.delegated", "False"),
+    ),
     "0.16.0: a violation that no model expects passes": Fault(
         "results/warnings/test_uncovered_violations.py::test_python_agrees_with_the_command",
         Skip("checker.comparison.strict", "SuiteReview._refuse_uncovered", "iter(())"),
@@ -751,6 +758,26 @@ CORRECTED = {
     "0.13.0: a restart for one id hides that the node is up": Fault(
         f"{_RECORDED}a_restart_for_one_id_does_not_excuse_the_node_in_others",
         Edit("histories.formats.events", "self._add_failure(None, event)", "pass"),
+    ),
+    "0.16.0: a mapping drops the entries of further keys": Fault(
+        _LOST_ENTRY,
+        Edit(
+            "frontend.typecheck.expressions.abstract_values",
+            "if has_counterpart == x.TRUE:",
+            "if True:",
+        ),
+    ),
+    "0.16.0: a mapping merges the elements of a set": Fault(
+        _LOST_ENTRY,
+        Edit(
+            "frontend.typecheck.expressions.abstract_values", "and body.drops_fields", "and False"
+        ),
+    ),
+    "0.16.0: a fault may leave the bound": Fault(
+        _BOUNDED_FAULT, Skip("checker.coverage.bounded_faults", "_await_expansion", "system")
+    ),
+    "0.16.0: a node may come back beyond the bound": Fault(
+        _BOUNDED_FAULT, Skip("checker.coverage.bounded_faults", "_await_recovery", "system")
     ),
     "0.14.0: a `forall` that the goal does not use stays in the trigger": Fault(
         "properties/liveness/test_temporal_forms.py::test_a_forall_that_the_goal_does_not_use_is_refused",

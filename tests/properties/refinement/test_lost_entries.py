@@ -5,6 +5,7 @@ import pytest
 from dsmc.base.diagnostics import Mistakes
 from dsmc.checker.api import Options, check, load
 from dsmc.reduce.plan import Reductions
+from tests.support.name_errors import is_corrected
 
 pytestmark = pytest.mark.verdicts
 
@@ -207,3 +208,13 @@ def test_a_constant_cannot_lose_an_entry(spec, abstract_value, value):
     )
     with pytest.raises(Mistakes, match=r"D615.*would lose an entry"):
         check(job)
+
+
+@pytest.mark.parametrize(
+    ("of", "was_wrong"),
+    [("map<Node, bool>", True), ("set<Grant>", True), ("set<Node>", False), ("seq<Grant>", False)],
+)
+def test_an_older_proof_that_may_have_lost_an_entry_is_not_reused(spec, of, was_wrong):
+    spec(f"{ABSTRACT}var x: {of}", "abstract.dsm")
+    path = spec(f'{CONCRETE}var x: {of}\nrefines r of "abstract.dsm" {{ }}')
+    assert is_corrected(path, "lost-entry") == was_wrong

@@ -730,4 +730,9 @@ CORRECTIONS: tuple[Correction, ...] = (
         affected_guarantees.observes_plain_saga,
         is_in_system=False,
     ),
+    Correction(
+        "lost-entry",
+        "`refines` dropped the entries of a map or a set that the abstract type could not hold",
+        spellings.may_lose_entry,
+    ),
 )

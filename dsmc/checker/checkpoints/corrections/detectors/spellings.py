@@ -179,6 +179,11 @@ def converts_by_number(job: Job, _: System) -> bool:
     return _has(job, Corrected.SAME_NUMBER)
 
 
+def may_lose_entry(job: Job, _: System) -> bool:
+    """Return whether `refines` converts a map with further keys, or a set with further fields."""
+    return _has(job, Corrected.LOST_ENTRY)
+
+
 def shares_name_with_other_spec(job: Job, _: System) -> bool:
     """Return whether the code of a refining or an abstract spec uses a name that the other one could take."""
     return _has(job, Corrected.OTHER_SPEC)
