@@ -131,8 +131,12 @@ def _free_order(spans: frozenset[Span], program: Program) -> Program:
         take = (s.Pick(loop.name, loop.type, left), s.SetLocal(name, left.type, rest))
         # A `for` would keep an order of its own in the state of a thread, which rules out symmetry.
         has_more = x.negation(x.equal(left, default(left.type)))
-        freed = s.While(has_more, (*take, *loop.body)).at(loop.span)
-        return (s.SetLocal(name, left.type, elements), freed)
+
+        # In a thread, a statement without a place joins the step before it. These two begin the steps
+        # that the `for` has: other code may run before the domain is read, and a scenario counts steps.
+        first_turn = s.SetLocal(name, left.type, elements).at(loop.span)
+        next_turn = s.SetLocal(name, left.type, left).at(loop.span)
+        return (first_turn, s.While(has_more, (*take, *loop.body, next_turn)))
 
     return map_all(program, lambda block: rewrite_block(block, free))
 

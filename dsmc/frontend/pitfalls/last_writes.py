@@ -109,7 +109,8 @@ def _split_last_iteration(history: str, loop: s.Statement) -> s.Block:
     earlier = (s.SetLocal(left.name, left.type, one_less), *loop.body)
     choice = s.If(x.equal(left, x.number(1)), last, earlier)
     return (
-        s.Let(elements.name, loop.domain),
+        # Without a place, a thread would read the domain one step too early.
+        s.Let(elements.name, loop.domain).at(loop.span),
         s.SetLocal(left.name, left.type, apply(measure, elements, type=left.type)),
         s.Scoped(scope, (replace(loop, domain=elements, body=(choice,)),)),
     )

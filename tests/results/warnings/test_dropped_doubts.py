@@ -83,6 +83,15 @@ def test_a_named_transaction_is_whole_at_its_commit(list_doubts, name):
     assert list_doubts(text) == doubts
 
 
+@pytest.mark.parametrize(("added", "doubts"), [(2, ["D865"]), (1, [])])
+def test_other_code_may_add_a_key_just_before_the_writes(list_doubts, added, doubts):
+    code = f"atomic {{ {BEGIN} }}; for k in keys {{ put(k) }}; tx.commit"
+    kind = f"""var keys: set<1..2> = {{1}}
+    action add when began {{ keys += {added} }}
+    process"""
+    assert list_doubts(STORE.format(subject="tx", kind=kind, code=code)) == doubts
+
+
 def test_a_commit_by_a_recovery_does_not_make_a_transaction_whole(list_doubts):
     text = """history tx: transactions<1..2, 0..1> = 0
     guarantee atomicity(tx)
@@ -186,6 +195,29 @@ def test_that_no_run_exists_may_rely_on_the_order(list_doubts, claim, page, doub
     invariant small { 3 not in A.seen }
     """
     assert list_doubts(text + claim.replace("PAGE", str(page))) == doubts
+
+
+@pytest.mark.parametrize(("pages", "doubts"), [("{1, 2}", ["D881"]), ("{1}", [])])
+def test_other_code_may_fill_a_set_just_before_its_loop(list_doubts, pages, doubts):
+    code = f"""var asked: bool
+    var todo: set<1..2>
+    action fill when asked {{ todo := {pages} }}
+    process {{ asked := true; for page in todo {{ disk[page] := true }} }}"""
+    assert list_doubts(PAGES.format(restarts=0, code=code, condition=IN_ORDER)) == doubts
+
+
+@pytest.mark.parametrize(
+    ("steps", "seen", "doubts"), [(2, "{2}", ["D881"]), (3, "{2}", ["D881"]), (3, "{1, 2}", [])]
+)
+def test_a_loop_in_any_order_takes_the_steps_that_a_scenario_counts(
+    list_doubts, steps, seen, doubts
+):
+    text = f"""role A {{ var seen: set<1..3>
+      process {{ for k in {{1, 2}} {{ seen += k }} }} }}
+    invariant small {{ 3 not in A.seen }}
+    scenario early impossible {{ {"A step; " * steps}expect A.seen == {seen} }}
+    """
+    assert list_doubts(text) == doubts
 
 
 # D853
