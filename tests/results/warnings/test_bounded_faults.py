@@ -25,6 +25,9 @@ invariant fine { Bank.got <= 4 }
 """
 IS_ACCOUNTED = "network.len + Bank.got == Shop.sent"
 CLOCKS = "role A[2] { clock now: 0..3 }\ninvariant fine { A.1.now <= 3 }\n"
+DRIFTING = CLOCKS.replace("0..3", "0..3 drift at most 1")
+MIXED = CLOCKS + "role B { clock now: 0..3 drift at most 1 }\n"
+IN_STEP = "A.1.now == A.2.now and A.1.now - B.now"
 TIMERS = """role A[2] {
   var rang: bool
   timer alarm: 0..2 = 2
@@ -58,6 +61,9 @@ BOUNDS = [
     (BANK, "slow Shop when sent == 2", "Shop.sent < 2", "Bank.got < 2"),
     (BANK, "outage Shop, Bank together", "Bank.up", "Bank.up or Bank.got == 0"),
     (CLOCKS, "drift at most 1", "A.1.now == A.2.now", "A.1.now <= A.2.now"),
+    (DRIFTING, "drift at most 2", "A.1.now - A.2.now in -1..1", "A.1.now - A.2.now in -1..2"),
+    (MIXED, "drift at most 1", "A.1.now == A.2.now", "A.1.now <= A.2.now"),
+    (MIXED, "drift at most 2", f"{IN_STEP} in 0..1", f"{IN_STEP} in 0..2"),
     (TIMERS, "drift at most 1", "A.1.alarm == A.2.alarm", "A.1.alarm <= A.2.alarm"),
 ]
 
@@ -93,6 +99,10 @@ def test_a_search_applies_the_bound_too(list_impossible, monkeypatch, last, coun
         invariant fine {{ A.n <= 300 }}
         """
     assert len(list_impossible(text, "restart A", "A.up or A.n == 300")) == count
+
+
+def test_no_bound_cuts_off_a_drift_that_the_clocks_declare(list_impossible):
+    assert list_impossible(DRIFTING, "drift at most 1", "A.1.now < 2") == []
 
 
 def test_only_the_fault_that_is_cut_off_is_reported(list_impossible):

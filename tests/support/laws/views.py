@@ -105,7 +105,7 @@ def check_probes(subject, rng):
 
 
 def _probe_faults(program):
-    system, faults = instrument_faults(lower(program), program.faults, program.faults)
+    system, faults = instrument_faults(lower(program), program, program.faults)
     return Instrumentation(system, {fault: number for number, fault in faults.items()})
 
 
