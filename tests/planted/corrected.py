@@ -38,6 +38,9 @@ CORRECTED_CONDITIONS = (
     "D806: one `start` is deferred",
     "D806: a run without faults hides one with a crash",
     "D811: a sample without a repeat refutes it",
+    "D811: one kind of repeat is discarded at a time",
+    "D881: a loop reads its set one step early",
+    "D865: a loop reads its keys one step early",
 )
 
 _COMPLETENESS = "histories.observing.completeness"

@@ -205,10 +205,34 @@ def _may_send_to_self(code: RoleCode, kind: str, followed: frozenset[str] = froz
     return any(may_be_self(send) for send in sends if kind in list_kinds(send.message))
 
 
-def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterator[Suspect]:
-    """Warn where a sender's repeated message stays in flight, so that it can complete the next quorum."""
+def check_repeats(program: Program) -> Iterator[Suspect]:
+    """Warn where a sender's repeated message stays in flight, so that it can complete the next quorum.
+
+    A violation may need the repeats of one kind of message to be discarded, or those of all suspected kinds.
+    """
     if not checks_progress(program):
         return
+    suspects = [found for code in program.codes for found in _suspect_repeats(program, code)]
+    for kind, suspect in suspects:
+        yield replace(suspect, safe_form=partial(_discard_repeats, {kind}))
+
+    kinds = {kind for kind, _ in suspects}
+    if len(kinds) > 1:
+        for _, suspect in suspects:
+            yield replace(suspect, safe_form=partial(_discard_repeats, kinds))
+
+
+def _discard_repeats(kinds: set[str], program: Program) -> Program:
+    """Return the program in which some kinds of message are `counted`."""
+    messages = tuple(
+        replace(message, counted=True) if message.kind.name in kinds else message
+        for message in program.messages
+    )
+    return replace(program, messages=messages)
+
+
+def _suspect_repeats(program: Program, code: RoleCode) -> Iterator[tuple[str, Suspect]]:
+    """Yield each quorum of a role that may save a repeat, with the kind of its messages."""
     restarts = code.role in list_restarting(program)
     counts = RunCounts(program)
     for quorum in _list_quorums(code):
@@ -225,15 +249,10 @@ def check_repeats(program: Program, code: RoleCode, written: Program) -> Iterato
                 "the repeat stays in flight until this quorum is complete",
                 f"to discard repeats, add `counted` to the declaration of `{pattern.kind}`",
             )
-            messages = tuple(
-                replace(m, counted=True) if m.kind.name == pattern.kind else m
-                for m in written.messages
-            )
             likely = restarts or _recurs(code, quorum)
-            safe_form = partial(replace, messages=messages)
-            yield Suspect(
-                warning, Repeat(quorum.span), safe_form, may_affect=is_about_progress, likely=likely
-            )
+            repeat = Repeat(quorum.span)
+            suspect = Suspect(warning, repeat, may_affect=is_about_progress, likely=likely)
+            yield pattern.kind, suspect
 
 
 def _recurs(code: RoleCode, quorum: _Quorum) -> bool:

@@ -143,6 +143,18 @@ FAULTS = {
         f"{_DROPPED}a_run_without_faults_hides_no_crash_before_start",
         Edit(_CONFIRMING, " or is_about_progress(result.prop)", ""),
     ),
+    "D881: a loop reads its set one step early": Fault(
+        f"{_DROPPED}other_code_may_fill_a_set_just_before_its_loop",
+        Edit(_SET_ORDER, "left.type, elements).at(loop.span)", "left.type, elements)"),
+    ),
+    "D865: a loop reads its keys one step early": Fault(
+        f"{_DROPPED}other_code_may_add_a_key_just_before_the_writes",
+        Edit("frontend.pitfalls.last_writes", "loop.domain).at(loop.span)", "loop.domain)"),
+    ),
+    "D811: one kind of repeat is discarded at a time": Fault(
+        f"{_DROPPED}a_violation_may_need_two_kinds_of_repeat_to_be_discarded",
+        Edit("frontend.pitfalls.quorums", "if len(kinds) > 1:", "if False:"),
+    ),
     "D811: a sample without a repeat refutes it": Fault(
         f"{_DROPPED}a_sample_without_a_repeat_clears_no_quorum",
         Edit(

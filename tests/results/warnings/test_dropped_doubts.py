@@ -312,3 +312,23 @@ def test_a_sample_without_a_repeat_clears_no_quorum(list_doubts, monkeypatch):
     }
     quiescent finishes { B.done }"""
     assert list_doubts(text) == ["D811"]
+
+
+@pytest.mark.parametrize(
+    ("condition", "doubts"),
+    [
+        ("C.p == 2 or C.q == 2", ["D811"]),
+        ("C.p == 2 or C.q < 2", ["D811"]),
+        ("C.p >= 1 and C.q >= 1", []),
+    ],
+    ids=["both kinds", "one kind only", "neither"],
+)
+def test_a_violation_may_need_two_kinds_of_repeat_to_be_discarded(list_doubts, condition, doubts):
+    text = """message P
+    message Q
+    role S[2] { start { send P to C; send P to C; send Q to C; send Q to C } }
+    role C { var p: 0..2; var q: 0..2
+      on 2 of P { p += 1 }
+      on 2 of Q { q += 1 } }
+    """
+    assert list_doubts(text + f"quiescent finishes {{ {condition} }}") == doubts
