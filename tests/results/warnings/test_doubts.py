@@ -251,7 +251,8 @@ def test_another_value_of_solve_can_exercise_a_fault(run_dsmc, spec):
 
 
 @pytest.mark.parametrize(
-    ("expectation", "exit_code"), [("never_rings violated", 1), ("time_passes violated", 0)]
+    ("expectation", "exit_code"),
+    [("never_rings violated", 1), ("never_rings violated; expect time_passes violated", 0)],
 )
 def test_stopped_time_is_a_violation_until_a_model_expects_it(
     run_dsmc, spec, expectation, exit_code
