@@ -109,7 +109,7 @@ def _check_enabled_code(written: Program, program: Program) -> Iterator[Suspect]
         yield from quorums.check_subsets(code)
         yield from quorums.check_self(code)
     yield from quorums.check_repeats(program)
-    yield from faults.check_starts(program, written)
+    yield from faults.check_starts(program)
     if program.histories:
         from dsmc.frontend.pitfalls import broadcasts, late_sends, pools, row_locks, votes
 

@@ -37,15 +37,15 @@ def list_restarting(program: Program) -> set[t.Role | None]:
     return {fault.role for fault in program.faults if fault.name in _RESTARTING}
 
 
-def check_starts(program: Program, written: Program) -> Iterator[Suspect]:
+def check_starts(program: Program) -> Iterator[Suspect]:
     """Warn if a fault would affect the code of a `start`, were that a step.
 
     A violation may need faults in several roles, so all suspects have one safe form.
     """
     suspects = {code.role: found for code in program.codes if (found := _suspect(program, code))}
-    codes = tuple(_defer_start(code) if code.role in suspects else code for code in written.codes)
+    safe_form = partial(_defer_starts, frozenset(suspects))
     for suspect in suspects.values():
-        yield replace(suspect, safe_form=partial(replace, codes=codes))
+        yield replace(suspect, safe_form=safe_form)
 
 
 def _suspect(program: Program, code: RoleCode) -> Suspect | None:
@@ -76,6 +76,12 @@ def _suspect(program: Program, code: RoleCode) -> Suspect | None:
         "write `on start { … }` to make it a step that faults can affect",
     )
     return Suspect(warning, needs_fault=True, likely=is_likely)
+
+
+def _defer_starts(roles: frozenset[t.Role], program: Program) -> Program:
+    """Return the program in which the `start` of each of these roles is a step."""
+    codes = tuple(_defer_start(code) if code.role in roles else code for code in program.codes)
+    return replace(program, codes=codes)
 
 
 def _defer_start(code: RoleCode) -> RoleCode:

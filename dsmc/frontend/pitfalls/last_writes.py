@@ -26,7 +26,7 @@ from dsmc.ir.build import apply
 from dsmc.ir.flow import Flow, follow_paths
 from dsmc.ir.fresh import code_of
 from dsmc.ir.history import READY, Method
-from dsmc.ir.names import own
+from dsmc.ir.names import SELF, own
 from dsmc.ir.ops import Op
 from dsmc.ir.protocol import Program
 from dsmc.ir.simplify import simplify
@@ -72,8 +72,9 @@ def _add_to_code(history: str, code: s.Block, *, is_local: bool) -> s.Block:
     def add_ready(statement: s.Statement) -> s.Block:
         if place := _find_place(statement):
             return (_make_ready(paths.own_events[0]),) if place in earliest else ()
-        is_commit = is_event(statement, history, "commit")
-        if isinstance(statement, s.Event) and is_commit and is_named(statement):
+        if is_local or not is_event(statement, history, "commit"):
+            return (statement,)
+        if isinstance(statement, s.Event) and is_named(statement):
             return (s.Atomic((_make_ready(statement), statement)),)
         return (statement,)
 
@@ -83,6 +84,19 @@ def _add_to_code(history: str, code: s.Block, *, is_local: bool) -> s.Block:
 def _make_ready(event: s.Event) -> s.Event:
     """Return the `ready` of the transaction to which another event belongs."""
     return s.Event(event.history, "does", READY, event.client).at(event.span)
+
+
+def _has_fixed_session(history: str, code: s.Block) -> bool:
+    """Return whether the transactions of some code all have one session that cannot change, as `tx[self]`."""
+    methods = ("begin", "write", "commit", "abort")
+    sessions = {
+        event.client for method in methods for event in find_events([code], history, method)
+    }
+    if len(sessions) != 1:
+        return False
+    (session,) = sessions
+    reads_state = any(isinstance(part, x.Global | x.Call) for part in x.walk(session))
+    return not reads_state and x.free_names(session) <= {SELF}
 
 
 def _split_last_iteration(history: str, loop: s.Statement) -> s.Block:
@@ -157,6 +171,7 @@ class _Paths(Flow[str]):
     def __init__(self, history: str, code: s.Block) -> None:
         super().__init__()
         self._history = history
+        self._has_fixed_session = _has_fixed_session(history, code)
         #: The begins and writes of the code's own session.
         self.own_events: list[s.Event] = []
         #: Whether a write may belong to a transaction that other code has begun.
@@ -175,7 +190,7 @@ class _Paths(Flow[str]):
         return self._unaborted - self._before_write - self._outside - {_OPEN, _CLOSED}
 
     def list_commit_places(self) -> set[str]:
-        """Return the places just before the commit of a transaction that this code has begun."""
+        """Return the places just before the plain commit of a transaction that this code has begun."""
         return self._at_commit - self._outside
 
     def assume(self, condition: x.Expr, facts: set[str], *, holds: bool) -> set[str]:
@@ -190,7 +205,7 @@ class _Paths(Flow[str]):
             return facts | {place}
         if not isinstance(statement, s.Event) or statement.history != self._history:
             return super().visit(statement, facts)
-        if is_named(statement):
+        if is_named(statement) and not self._has_fixed_session:
             self.has_foreign_write |= statement.does("write")
             return facts
 
@@ -200,7 +215,7 @@ class _Paths(Flow[str]):
             self.has_foreign_write |= _CLOSED in facts
             self._before_write |= facts
             return {_OPEN}
-        if statement.does("commit"):
+        if statement.does("commit") and not is_named(statement):
             self._at_commit.add(self._latest_place)
         if statement.does("begin", "commit"):
             self._unaborted |= facts

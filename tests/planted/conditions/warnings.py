@@ -107,7 +107,7 @@ FAULTS = {
     ),
     "D865: named rows excuse every half": Fault(
         f"{_DROPPED}rows_do_not_excuse_a_half_that_their_reading_misses[overwritten]",
-        Edit("frontend.pitfalls.recovery", "elif can_crash and ", "elif False and "),
+        Edit("frontend.pitfalls.recovery", "elif can_crash:", "elif False:"),
     ),
     "D881: the steps of a thread commute": Fault(
         f"{_DROPPED}iterations_commute_only_within_one_step[thread]",
@@ -135,9 +135,7 @@ FAULTS = {
     ),
     "D806: one `start` is deferred": Fault(
         f"{_DROPPED}a_violation_may_need_faults_in_two_starts",
-        Edit(
-            "frontend.pitfalls.faults", "code.role in suspects", "code.role in list(suspects)[:1]"
-        ),
+        Edit("frontend.pitfalls.faults", "frozenset(suspects)", "frozenset(list(suspects)[:1])"),
     ),
     "D806: a run without faults hides one with a crash": Fault(
         f"{_DROPPED}a_run_without_faults_hides_no_crash_before_start",
@@ -150,6 +148,22 @@ FAULTS = {
     "D865: a loop reads its keys one step early": Fault(
         f"{_DROPPED}other_code_may_add_a_key_just_before_the_writes",
         Edit("frontend.pitfalls.last_writes", "loop.domain).at(loop.span)", "loop.domain)"),
+    ),
+    "D865: a named session has no last write": Fault(
+        f"{_DROPPED}a_fixed_session_shows_its_last_write[cleared before the commit]",
+        Edit(_LAST_WRITES, " and not self._has_fixed_session", ""),
+    ),
+    "D865: named rows excuse a half in a named session": Fault(
+        f"{_DROPPED}rows_do_not_excuse_a_half_in_a_named_session[variable-late undo]",
+        Edit(
+            "frontend.pitfalls.recovery",
+            "elif can_crash:",
+            "elif can_crash and has_local_transactions(procs(written), history):",
+        ),
+    ),
+    "doubts: each kind is tried alone": Fault(
+        f"{_DROPPED}a_violation_may_need_two_kinds_of_doubt[both]",
+        Edit(_CONFIRMING, "range(2, len(kinds) + 1)", "range(0)"),
     ),
     "D811: one kind of repeat is discarded at a time": Fault(
         f"{_DROPPED}a_violation_may_need_two_kinds_of_repeat_to_be_discarded",

@@ -78,9 +78,8 @@ def test_a_log_must_cover_every_crash_between_two_writes(list_doubts, name, kind
 def test_a_named_transaction_is_whole_at_its_commit(list_doubts, name):
     code, doubts = LOGS[name]
     text = STORE.format(subject="tx", kind="process", code=code)
-    for method in ("begin", "write", "commit"):
-        text = text.replace(f"tx.{method}", f"tx[self].{method}")
-    assert list_doubts(text) == doubts
+    text = text.replace("stable began: bool", "stable began: bool; stable session: 1..2")
+    assert list_doubts(name_session(text, "(self, session)")) == doubts
 
 
 @pytest.mark.parametrize(("added", "doubts"), [(2, ["D865"]), (1, [])])
@@ -123,6 +122,61 @@ def test_a_commit_by_a_recovery_does_not_make_a_transaction_whole(list_doubts):
 )
 def test_rows_do_not_excuse_a_half_that_their_reading_misses(list_doubts, code, doubts):
     assert list_doubts(STORE.format(subject="tx, Store.rows", kind="process", code=code)) == doubts
+
+
+def name_session(text, session):
+    for method in ("begin", "write", "commit", "abort"):
+        text = text.replace(f"tx.{method}", f"tx[{session}].{method}")
+    return text
+
+
+@pytest.mark.parametrize("name", LOGS)
+def test_a_fixed_session_shows_its_last_write(list_doubts, name):
+    code, doubts = LOGS[name]
+    text = STORE.format(subject="tx", kind="process", code=code)
+    assert list_doubts(name_session(text, "self")) == doubts
+
+
+@pytest.mark.parametrize("name", ["early undo", "late undo"])
+@pytest.mark.parametrize("session", ["self", "(self, session)"], ids=["fixed", "variable"])
+def test_rows_do_not_excuse_a_half_in_a_named_session(list_doubts, session, name):
+    writes, doubts = {
+        "early undo": ("undo := true; put(1); put(2)", []),
+        "late undo": ("put(1); undo := true; put(2)", ["D865"]),
+    }[name]
+    text = f"""history tx: transactions<1..2, 0..1>
+    guarantee atomicity(tx, Store.rows)
+    faults {{ restart Store at most 1 }}
+    role Store {{
+      stable rows: map<1..2, 0..1>
+      stable undo: bool
+      stable open: bool
+      stable began: bool
+      stable session: 1..2
+      var reset: bool
+      proc put(k: 1..2) {{ atomic {{ tx.write(k, 1); rows[k] := 1 }} }}
+      on restart {{
+        if undo {{ rows := [k: 0 for k in 1..2]; undo := false }}
+        tx.recover(rows)
+        if open {{ atomic {{ tx[{session}].unknown; open := false }} }}
+      }}
+      process {{
+        if not began {{
+          atomic {{ began := true; tx.begin; open := true }}
+          {writes}
+          atomic {{ undo := false; open := false; tx.commit }}
+        }}
+        atomic {{ tx.begin; open := true; reset := true }}
+      }}
+      process {{
+        await reset
+        atomic {{
+          tx.write(1, 0); tx.write(2, 0); rows := [k: 0 for k in 1..2]
+          tx.commit; open := false; reset := false
+        }}
+      }}
+    }}"""
+    assert list_doubts(name_session(text, session)) == doubts
 
 
 # D881
@@ -332,3 +386,33 @@ def test_a_violation_may_need_two_kinds_of_repeat_to_be_discarded(list_doubts, c
       on 2 of Q { q += 1 } }
     """
     assert list_doubts(text + f"quiescent finishes {{ {condition} }}") == doubts
+
+
+# Several kinds
+
+
+@pytest.mark.parametrize(
+    ("condition", "doubts"),
+    [
+        ("B.first == 2 implies A.sent", ["D806", "D881"]),
+        ("B.first != 2", ["D881"]),
+        ("B.first != 0 implies B.got", []),
+    ],
+    ids=["both", "one", "neither"],
+)
+def test_a_violation_may_need_two_kinds_of_doubt(list_doubts, condition, doubts):
+    text = """message M
+    role A { stable sent: bool; start { send M to B; sent := true } }
+    role B { var got: bool; var todo: set<1..2> = {1, 2}; var first: 0..2
+      on M { got := true; for k in todo { if first == 0 { first := k } } } }
+    faults { crash A at most 1 }
+    """
+    assert list_doubts(text + f"invariant checked {{ {condition} }}") == doubts
+
+
+@pytest.mark.parametrize(
+    ("undo", "doubts"), [("k == 1", ["D865", "D881"]), ("true", [])], ids=["one key", "every key"]
+)
+def test_a_half_transaction_may_need_another_order_of_its_writes(list_doubts, undo, doubts):
+    code = f"{BEGIN}; for k in {{1, 2}} {{ if {undo} {{ undo := true }}; put(k) }}; undo := false; tx.commit"
+    assert list_doubts(STORE.format(subject="tx", kind="process", code=code)) == doubts
