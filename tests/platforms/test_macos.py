@@ -35,6 +35,7 @@ def generate_paxos():
 TEXTS = {
     "search": (build.search_text, (*build.SEARCH_FLAGS, *STRICT), b"_dsmc_run"),
     "simulation": (build.simulation_text, (*build.SEARCH_FLAGS, *STRICT), b"_dsmc_walk_run"),
+    "diagrams": (build.diagrams_text, (*build.SEARCH_FLAGS, *STRICT), b"_dsmc_diagrams_reach"),
     "model": (generate_paxos, build.MODEL_FLAGS, b"_dsmc_model"),
 }
 

@@ -15,7 +15,7 @@ from dsmc.backends.acting import nodes
 from dsmc.backends.c import RUNTIME
 from dsmc.backends.c.codegen.generate import generate
 from dsmc.backends.c.codegen.layout import Layout
-from dsmc.backends.c.toolchain.build import PARTS, SIMULATION
+from dsmc.backends.c.toolchain.build import DIAGRAMS, PARTS, SIMULATION
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.checker.api import compile_job, load
 from dsmc.engine.simulate import SCHEDULERS, Plan, simulate
@@ -133,14 +133,16 @@ reachable all_ones { b and a[0] }
 """
 
 
-@pytest.mark.not_in_ci(but=["liveness/prefix.c--O2-gcc", "simulation/memory.c"])
+@pytest.mark.not_in_ci(
+    but=["liveness/prefix.c--O2-gcc", "simulation/memory.c", "diagrams/saturation.c--O2-gcc"]
+)
 @pytest.mark.parametrize("compiler", COMPILERS)
 @pytest.mark.parametrize(
     "flags",
     [("-O2", "-march=native"), ("-O0",), ("-O2",)],
     ids=" ".join,
 )
-@pytest.mark.parametrize("part", sorted({*PARTS, *SIMULATION}))
+@pytest.mark.parametrize("part", sorted({*PARTS, *SIMULATION, *DIAGRAMS}))
 def test_no_warning(compiler: str, flags: tuple[str, ...], part: str) -> None:
     """Each file on its own."""
     command = [compiler, *flags, "-std=gnu11", "-pthread", "-Wall", "-Wextra", "-Werror", "-c"]

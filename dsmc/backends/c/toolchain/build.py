@@ -110,6 +110,20 @@ SIMULATION = (
     "search/observe.c",
 )
 _SIMULATION_HEADERS = (*_COMMON, "storage/containers.h", "simulation/simulate.h")
+#: Those of the decision diagrams.
+DIAGRAMS = (
+    "storage/containers.c",
+    "diagrams/nodes.c",
+    "diagrams/sets.c",
+    "diagrams/relations.c",
+    "diagrams/learning.c",
+    "diagrams/saturation.c",
+    "diagrams/backward.c",
+    "diagrams/saved_sets.c",
+    "diagrams/annealing.c",
+    "diagrams/interface.c",
+)
+_DIAGRAM_HEADERS = (*_COMMON, "storage/table.h", "storage/containers.h", "diagrams/diagrams.h")
 #: The search is compiled once for a machine; models are compiled while somebody waits.
 SEARCH_FLAGS = ("-O3", "-march=native", "-std=gnu11", "-pthread")
 MODEL_FLAGS = ("-O1", "-march=native", "-std=gnu11", "-fno-strict-aliasing", "-w")
@@ -125,6 +139,12 @@ def search_text() -> str:
 def simulation_text() -> str:
     """What takes random runs, as one C file."""
     return _joined((*_SIMULATION_HEADERS, *SIMULATION))
+
+
+@functools.cache
+def diagrams_text() -> str:
+    """Return the runtime of the decision diagrams as one C file."""
+    return _joined((*_DIAGRAM_HEADERS, *DIAGRAMS))
 
 
 def _joined(names: tuple[str, ...]) -> str:
@@ -339,7 +359,7 @@ def order(text: str, flags: tuple[str, ...]) -> Compiling:
 
 def prepare() -> bool:
     """Have all that does not depend on a system. False: it could not be kept. Raises `CompileError`."""
-    texts = (search_text(), simulation_text())
+    texts = (search_text(), simulation_text(), diagrams_text())
     runs = [order(text, SEARCH_FLAGS) for text in texts if ready(text, SEARCH_FLAGS) is None]
     for run in runs:
         run.library()
