@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dsmc.ir import expr as x
+from dsmc.ir import stmt as s
 from dsmc.ir import types as t
 from dsmc.ir.system import Action, System
 from dsmc.ir.types import Type
@@ -39,3 +41,12 @@ def actor(number: int, action: Action) -> tuple[int, str]:
 def nodes(system: System) -> int:
     """How many nodes there are: their actors are the numbers below this."""
     return sum(role.size for role in system.roles)
+
+
+def make_block(action: Action) -> s.Block:
+    """Return an action as statements: its parameters, the names that it uses, its guard and its body."""
+    parts = (action.guard, *(value for _, value in action.names), *s.all_exprs(action.body))
+    used = {name for e in parts for name in x.free_names(e)}.union(action.key)
+    picks = (s.Pick(param.name, param.type, param.domain, param.where) for param in action.params)
+    names = (s.Let(name, value) for name, value in action.names if name in used)
+    return (*picks, *names, s.Require(action.guard), *action.body)

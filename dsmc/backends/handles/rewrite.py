@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
+from dsmc.backends.acting import make_block
 from dsmc.backends.assertions import instrument_init
 from dsmc.backends.c.codegen.support import find_obstacle
 from dsmc.backends.c.codegen.unused import choose_omitted, drop_variables
@@ -23,7 +24,6 @@ from dsmc.backends.handles.values import get_element_type, is_held, list_fields
 from dsmc.backends.symbolic.flow import find_unused_after_init
 from dsmc.backends.symbolic.machine import SymbolicMachine
 from dsmc.backends.symbolic.paths import UnsupportedError
-from dsmc.backends.symbolic.statements import make_block
 from dsmc.base.frozen import replace
 from dsmc.frontend.lower.procs import append_to_exits
 from dsmc.ir import expr as x

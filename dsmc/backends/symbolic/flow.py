@@ -9,7 +9,7 @@ All steps are followed again until nothing changes, so the result holds for any 
 
 from __future__ import annotations
 
-from dsmc.backends.symbolic.statements import make_block
+from dsmc.backends.acting import make_block
 from dsmc.base.frozen import cache_on_node
 from dsmc.ir import expr as x
 from dsmc.ir import stmt as s

@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from itertools import chain
 from typing import Any, TypeAlias
 
+from dsmc.backends.acting import make_block
 from dsmc.backends.assertions import instrument_init, list_assertions
 from dsmc.backends.python.nesting import compile_source
 from dsmc.backends.python.runtime import nested
@@ -190,12 +191,3 @@ class Compiler:
             whole = f"part_{depth}"
         yield from reversed(rebuild)
         yield f"{e.write(place.base)} = new"
-
-
-def make_block(action: Action) -> s.Block:
-    """Return an action as statements: its parameters, the names that it uses, its guard and its body."""
-    parts = (action.guard, *(value for _, value in action.names), *s.all_exprs(action.body))
-    used = {name for e in parts for name in x.free_names(e)}.union(action.key)
-    picks = (s.Pick(param.name, param.type, param.domain, param.where) for param in action.params)
-    names = (s.Let(name, value) for name, value in action.names if name in used)
-    return (*picks, *names, s.Require(action.guard), *action.body)

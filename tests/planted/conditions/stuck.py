@@ -23,7 +23,7 @@ FAULTS = {
     ),
     "stuck: a fault inside a step is no way out": Fault(
         f"{_DEFINITION}[failed call]",
-        Skip("frontend.lower.work_steps", "_has_inner_fault", "False"),
+        Skip("frontend.lower.work_steps", "has_inner_fault", "False"),
     ),
     "stuck: every node has a way out": Fault(
         f"{_DEFINITION}[only the last node]",
