@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import partial
-from typing import NamedTuple, Protocol
+from typing import NamedTuple, Protocol, Self, TypeVar
 
 from dsmc.base.frozen import Frozen
 from dsmc.base.limits import polled
@@ -120,8 +120,15 @@ def _analyse_condition(paths: Reachability, labels: EdgeLabels, predicate: int) 
     )
 
 
+class _Intersectable(Protocol):
+    def __and__(self, other: Self, /) -> Self: ...
+
+
+_Nodes = TypeVar("_Nodes", bound=_Intersectable)
+
+
 def can_alternate(
-    first: NodeSet, second: NodeSet, find_ancestors: Callable[[NodeSet], NodeSet]
+    first: _Nodes, second: _Nodes, find_ancestors: Callable[[_Nodes], _Nodes]
 ) -> bool:
     """Return whether some strongly connected component has a node of each of two sets.
 

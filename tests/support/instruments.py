@@ -121,17 +121,21 @@ def describe_coverage(folder):
 def main():
     parser = argparse.ArgumentParser(
         "python -m tests.support.instruments",
-        description="Run the fuzzer with an instrument in the C code of its way `threads`.",
+        description="Run the fuzzer with an instrument in the way `threads` or `diagrams,miniature`.",
     )
     parser.add_argument("instrument", choices=_INSTRUMENTS)
     parser.add_argument("arguments", nargs=argparse.REMAINDER, help="those of the fuzzer")
     options = parser.parse_args()
 
-    fuzzer = ["-m", "tests.support.fuzz", *options.arguments]
+    fuzzer = ["-m", "tests.support.fuzz"]
     with tempfile.TemporaryDirectory() as folder:
         if options.instrument in SANITIZERS:
-            return run_python(options.instrument, folder, [*fuzzer, "--way", "threads"])
-        status = run_python(options.instrument, folder, [*fuzzer, "--processes", "1"])
+            return run_python(
+                options.instrument, folder, [*fuzzer, "--way", "threads", *options.arguments]
+            )
+        status = run_python(
+            options.instrument, folder, [*fuzzer, *options.arguments, "--processes", "1"]
+        )
         print(describe_coverage(Path(folder)))
         return status
 
