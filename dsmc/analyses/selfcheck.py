@@ -27,7 +27,7 @@ from dsmc.checker.results import Result
 from dsmc.checker.run.incidents import DEFECTS
 from dsmc.checker.run.preparing import MAX_SOLVER_WORK
 from dsmc.engine.doubts import ReductionError
-from dsmc.engine.outcome import Limits, Verdict
+from dsmc.engine.outcome import DIAGRAMS, Limits, Verdict
 from dsmc.engine.progress import Watcher
 from dsmc.engine.stop import INTERRUPTED, Cause, catch_stop, is_limit
 from dsmc.frontend.lower import lower
@@ -116,6 +116,11 @@ WAYS = (
     _reduced("all reductions", Reductions(), audit_length=_LONGEST_AUDIT),
     _with_threads(_reduced("all reductions", Reductions())),
     _reduced("all reductions, Python", Reductions(), engine="python"),
+    Way(
+        "decision diagrams",
+        Options(engine=DIAGRAMS, reductions=NO_REDUCTIONS, threads=1, minimise=False),
+        is_optional=True,
+    ),
     Way("bounded model checking", Options(engine="z3"), "runs"),
     Way("proofs", Options(engine="z3"), "proof"),
 )
@@ -360,7 +365,11 @@ def _limit(report: Report, way: Way) -> str:
     was no time for a property of whole runs.
     """
     engine = report.statistics.engine
-    if way.options.engine != engine.name or way.options.compiler not in ("", engine.compiler):
+    if way.options.engine == DIAGRAMS:
+        searches = (entry.statistics for entry in report.attempts if entry.statistics)
+        if not any(one.is_by_diagrams and one.complete for one in searches):
+            return report.statistics.stopped or "the diagrams proved nothing"
+    elif way.options.engine != engine.name or way.options.compiler not in ("", engine.compiler):
         missing = way.options.compiler or way.options.engine
         return engine.note or report.statistics.stopped or f"{missing} did not run"
     late = [result.note for result in report.results if is_limit(result.note)]
@@ -421,9 +430,11 @@ def _overlooked(before: Sequence[Found], one: Found, prop: Property) -> bool:
 
 def _other_counts(before: Sequence[Found], one: Found) -> list[str]:
     first = next((other for other in before if other.is_sure), None)
-    if first is None or not one.is_sure:
+    by_diagrams = one.report is not None and one.report.statistics.is_by_diagrams
+    if first is None or not (one.is_sure or by_diagrams):
         return []
     assert first.report is not None
     assert one.report is not None
     mine, theirs = one.report.statistics, first.report.statistics
-    return [what for what in COUNTS if getattr(mine, what) != getattr(theirs, what)]
+    counts = ("states", "initial") if by_diagrams else COUNTS
+    return [what for what in counts if getattr(mine, what) != getattr(theirs, what)]

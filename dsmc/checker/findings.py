@@ -31,6 +31,8 @@ class SearchOutcome(Frozen):
     doubts: tuple[Doubt, ...] = ()
     #: Whether the plan cut the search for lassos short, because a channel is unbounded.
     is_brief: bool = False
+    #: The kinds of message that seem to pile up, if that has stopped a search which gives no `pump`.
+    growing: frozenset[str] = frozenset()
 
     def add(self, ledger: Ledger) -> SearchOutcome:
         """Add evidence."""
@@ -112,6 +114,6 @@ class Findings(Frozen):
     def is_final(self) -> bool:
         """Whether more time and memory would lead to the same findings."""
         outcome = self.outcome
-        is_endless = outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL
+        is_endless = outcome.statistics.cause is Cause.UNBOUNDED_CHANNEL and not outcome.growing
         is_finished = is_endless or not outcome.statistics.stopped
         return is_finished and not outcome.ledger.open

@@ -30,17 +30,19 @@ Any other property needs a `Proved` entry, and only this module makes a new one:
    Only `search.invariants` issues these certificates, and `run.invariants` audits them first.
 10. `record_fresh_proof`: in a complete graph without range errors, fresh messages lead from every saturated
     state to the goals of a `never stuck` property (`stuck.fresh`). `stuck.driver` audits that first.
+11. `record_diagram_proofs`: a decision diagram has all reachable states, no step has a range error, and no
+    state or step hits the property (`search.diagrams`). `run.diagrams` audits that first.
 
 A proof that was made earlier, or for another system, arrives in three ways:
 
-11. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
+12. `cache.findings` restores it, with its certificate, from the cache or from a checkpoint
     (`checkpoints.journal`). Only the latter's reductions are audited again. For the journals of release
     246d402c, it is inferred from a complete search. `checkpoints.inherited` takes it from the system that
     another version built from the same inputs. `checkpoints.corrections` voids those of corrected specs.
-12. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
+13. `Ledger.transfer` takes it from a variant that has every run of the program (`plan.variants`), or
     from a check of fewer properties (`plan.variants`).
     A proof that may depend on the merging of identical messages is withdrawn first.
-13. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
+14. It was announced as final before a stop (`run.announcing`), and `strategies.explicit` fills it in.
     A check that is abandoned has no final ledger, and repeats the announced results (`limited`).
 
 A proof is not enough for "holds" if a range error may have cut runs short (`is_cut_off`), or if an
@@ -50,8 +52,8 @@ another doubt touches it (`plan.retry`). The searches for required faults and fo
 audited; they decide no property by a proof.
 
 All proofs but 10 judge `never stuck` only at rest, so `stuck.verdicts` withdraws one unless no other
-state is stuck. `stuck.driver` accepts and audits the evidence for that: a complete graph, explicit or
-symbolic, in which work leads from every state to the goal or to a lower rank; a search at rest without a
+state is stuck. `stuck.driver` accepts and audits the evidence for that: a complete graph or decision
+diagram, in which work leads from every state to the goal or to a lower rank; a search at rest without a
 cycle of work (`stuck.acyclic`); or a proof that needs no graph.
 They also let a mirror lag forever. `stuck.mirrors` withdraws one unless each mirror can catch up.
 
@@ -519,6 +521,11 @@ def record_quiescence(restated: Ledger, error: int, numbers: Sequence[int]) -> L
 def record_fresh_proof(numbers: Iterable[int]) -> Ledger:
     """Record what the proof by fresh messages shows without a complete search at rest."""
     return Ledger(dict.fromkeys(numbers, Proved(("saturation",))))
+
+
+def record_diagram_proofs(numbers: Iterable[int], reductions: tuple[str, ...]) -> Ledger:
+    """Record the properties that no state or step in a complete decision diagram hits."""
+    return Ledger(dict.fromkeys(sorted(numbers), Proved(reductions)))
 
 
 def record_law(counterexample: str | None, note: str = "") -> Entry:

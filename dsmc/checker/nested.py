@@ -15,7 +15,7 @@ from dsmc.checker.options import Options, Report, Shortcut
 from dsmc.checker.plan.attempts import is_large_search
 from dsmc.checker.results import Aim
 from dsmc.checker.run.runner import Runner
-from dsmc.engine.outcome import Limits, Statistics
+from dsmc.engine.outcome import DIAGRAMS, Limits, Statistics
 from dsmc.frontend.project import Job
 from dsmc.frontend.readings import StatedReading
 from dsmc.frontend.variants import JobVariant
@@ -56,6 +56,19 @@ class CheckContext(Frozen):
     check_together: SharedCheck | None = None
     #: The false alarms of an enclosing check's monitors. Its searches begin with the finer ones.
     false_alarms: tuple[str, ...] = ()
+    #: Whether the user has left the engine open, although its options may name that of an enclosing check.
+    is_engine_open: bool = False
+    #: Whether decision diagrams have decided an enclosing check of a similar system.
+    suggests_diagrams: bool = False
+
+    @property
+    def allows_diagrams(self) -> bool:
+        """Whether decision diagrams may be used. A limit on states or a choice of search rules them out."""
+        options = self.options
+        suits_engine = options.engine in ("auto", DIAGRAMS) or self.is_engine_open
+        is_tuned = options.config.fingerprints or options.config.depth_first or options.cluster
+        # A review has a limit of its own, which is meant for the other engines.
+        return self.suggests_diagrams or (suits_engine and not (is_tuned or options.limits.states))
 
     def ask_survey(
         self,
@@ -81,7 +94,7 @@ class CheckContext(Frozen):
         """
         if self.statistics is None or self.options.engine == "python":
             return False
-        if self.statistics.engine.name not in ("c", "python"):
+        if self.statistics.engine.name not in ("c", "python", DIAGRAMS):
             return False
         return self.options.engine == "c" or is_large_search(self.statistics)
 
@@ -137,12 +150,19 @@ def run_nested(parent: CheckContext, variant: NestedVariant[T_co], purpose: Chec
     listener = parent.known if policy.announces and not traits.only_proves else None
     is_optional = parent.optional or policy.is_optional
     check = CheckContext(traits.job or parent.job, options, runner, cache, is_optional, listener)
+    if parent.options.engine == "auto" or parent.is_engine_open:
+        check = replace(check, is_engine_open=True)
     if purpose in STARTING_MERGED:
         check = replace(check, shortcut=parent.shortcut)
     if purpose in CONTINUING and parent.statistics:
-        check = replace(check, false_alarms=parent.statistics.false_alarms)
+        main = parent.statistics
+        check = replace(
+            check, false_alarms=main.false_alarms, suggests_diagrams=main.is_by_diagrams
+        )
     elif purpose in (CheckPurpose.ORIGINAL, CheckPurpose.PLANNED):
-        check = replace(check, false_alarms=parent.false_alarms)
+        check = replace(
+            check, false_alarms=parent.false_alarms, suggests_diagrams=parent.suggests_diagrams
+        )
     outer_aim = runner.aim
     if policy.label:
         runner.aim = Aim.REVIEW
@@ -293,7 +313,7 @@ def _limit(request: Request, budget: int | None) -> Limits:
 
 def _limit_review(request: Request) -> Limits:
     """Limit a review's search by the user's limit, or else to `REVIEW_STATES` or twice the main search."""
-    main_states = request.statistics.states if request.statistics else 0
+    main_states = request.statistics.visited if request.statistics else 0
     budget = max(REVIEW_STATES, 2 * main_states)
     return _limit(request, request.options.limits.states or budget)
 
@@ -328,8 +348,14 @@ def _reduce_cheaply(request: Request) -> Reductions:
 
 def _reduce_like_parent(request: Request) -> Reductions:
     """Return the user's reductions, to be applied at once if the parent's search has needed them."""
-    is_large = request.statistics and request.statistics.applied
-    return replace(request.options.reductions, after=0) if is_large else request.options.reductions
+    reductions = request.options.reductions
+    return (
+        replace(reductions, after=0) if _has_needed_reductions(request.statistics) else reductions
+    )
+
+
+def _has_needed_reductions(parent: Statistics | None) -> bool:
+    return bool(parent and parent.applied and not parent.is_by_diagrams)
 
 
 def _continue_like_parent(request: Request) -> Reductions:

@@ -44,8 +44,10 @@ def _group_causes(causes: list[tuple[str, str, int]]) -> list[str]:
 
 def _attempt(entry: LogEntry) -> tuple[str, ...]:
     s = entry.statistics
-    is_preparation = not s and entry.reason not in ("audit", "invariant")
+    is_preparation = not s and entry.reason not in ("audit", "invariant", "diagrams")
     name = f"prepare {entry.description}" if is_preparation else entry.description
     name = f"{entry.variant}: {name}" if entry.variant else name
     engine, states = (s.engine.name, f"{s.states:,}") if s else ("", "")
+    if s and s.is_by_diagrams:
+        states = f"{s.states:.1e}"
     return name, engine, states, f"{entry.seconds:.2f}", entry.outcome

@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterator
 
 from dsmc.base.caveats import MethodNote, ObstacleNote
-from dsmc.base.plurals import many
+from dsmc.base.plurals import count_states, many
 from dsmc.checker.api import Report
 from dsmc.checker.options import SmallerModel
 from dsmc.checker.results import Result
@@ -72,7 +72,7 @@ def summarise_search(report: Report) -> str:
         extent += ", cached"
     if statistics.engine.name == "symbolic":  # its states have a line of their own
         return extent
-    return f"{many(statistics.states, 'state')}; {extent}"
+    return f"{count_states(statistics.states)}; {extent}"
 
 
 def list_search_notes(report: Report, detail: Detail, *, lists_attempts: bool) -> list[str]:
@@ -216,6 +216,9 @@ def _covered(report: Report) -> str:
     if statistics.engine.name == "z3":
         most = max(0, statistics.depth - 1)
         return f"bounded model checking up to {most} steps, in {statistics.seconds:.2f} s"
+    if statistics.is_by_diagrams and statistics.complete:
+        how = "cached" if cached else f"in {statistics.seconds:.2f} s"
+        return f"{count_states(statistics.states)}; exhaustive, {how}"
     counts = many(statistics.transitions, "transition")
     if statistics.engine.name != "symbolic":  # that has a line of its own
         counts = f"{many(statistics.states, 'state')}, {counts}"

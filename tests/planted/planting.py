@@ -30,6 +30,7 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
     by_module = defaultdict(list)
     runtime = build.search_text()
     simulation = build.simulation_text()
+    diagrams = build.diagrams_text()
     edited_headers: dict[str, str] = {}
     read_original = headers.read_file
 
@@ -45,6 +46,8 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
             edited_headers[name] = edit.apply(read_edited(name))
         elif name.startswith("simulation/"):
             simulation = edit.apply(simulation)
+        elif name.startswith("diagrams/"):
+            diagrams = edit.apply(diagrams)
         else:
             runtime = edit.apply(runtime)
     swaps = [
@@ -57,6 +60,7 @@ def plant(edits: Iterable[Edit | Skip]) -> Iterator[None]:
         with (
             mock.patch.object(build, "search_text", return_value=runtime),
             mock.patch.object(build, "simulation_text", return_value=simulation),
+            mock.patch.object(build, "diagrams_text", return_value=diagrams),
             mock.patch.object(headers, "read_file", read_edited),
         ):
             yield

@@ -18,9 +18,9 @@ def show_largest_search(report: Report, log: Sequence[LogEntry]) -> Report:
     """Give a report the counts of its largest search, if a stop has left it unknown or without counts."""
     reported = report.statistics
     searches = [entry.statistics for entry in log if entry.statistics and _seeks_verdicts(entry)]
-    largest = max(searches, key=lambda search: search.states, default=reported)
+    largest = max(searches, key=lambda search: search.visited, default=reported)
     stop = _find_stop(report)
-    if not stop or largest.states <= reported.states:
+    if not stop or largest.visited <= reported.states:
         return report
 
     notes = report.notes

@@ -21,7 +21,7 @@ from dsmc.checker.run.context import QueryContext, RunState
 from dsmc.checker.run.costs import estimate_reducing
 from dsmc.checker.run.searching import Searcher
 from dsmc.checker.subject import Subject
-from dsmc.engine.outcome import Run
+from dsmc.engine.outcome import DIAGRAMS, Run
 from dsmc.ir import system as y
 from dsmc.ir.width import list_wide_choices
 from dsmc.reduce.delays.leaping import has_long_waits
@@ -113,6 +113,6 @@ class Bursts:
         """Return whether the options allow C, and it can list the steps of each state quickly."""
         from dsmc.backends.c.codegen.support import find_obstacle
 
-        if self._options.engine not in ("auto", "c") or self._options.order != "breadth":
+        if self._options.engine not in ("auto", "c", DIAGRAMS) or self._options.order != "breadth":
             return False
         return not (list_wide_choices(system) or has_long_waits(system) or find_obstacle(system))

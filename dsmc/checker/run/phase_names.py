@@ -6,6 +6,7 @@ from dsmc.checker.plan.requests import (
     ApproximateSearch,
     Attempt,
     AuditRequest,
+    DiagramTurn,
     Hunt,
     Incident,
     Preparation,
@@ -34,6 +35,7 @@ def name_phase(
     | Hunt
     | ApproximateSearch
     | ProofRequest
+    | DiagramTurn
     | AuditRequest
     | Incident,
 ) -> str:
@@ -43,7 +45,7 @@ def name_phase(
             return "analysing the spec"
         case Hunt():
             return _HUNTING
-        case ProofRequest():
+        case ProofRequest() | DiagramTurn():
             return _PROVING
         case AuditRequest() | Incident():
             return "double-checking the result"

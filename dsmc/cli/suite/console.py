@@ -15,7 +15,7 @@ import click
 from dsmc.base.diagnostics import Diagnostic, Mistakes
 from dsmc.base.diagnostics.render import render, render_all
 from dsmc.base.frozen import replace
-from dsmc.base.plurals import many
+from dsmc.base.plurals import count_states, many
 from dsmc.cli.detail import get_detail, get_text_options
 from dsmc.cli.pictures import (
     Pictures,
@@ -188,8 +188,8 @@ def _describe_search(case: Case) -> str:
     """Return the number of states, whether they are all, and the time that the whole model took."""
     facts = []
     if statistics := case.statistics:
-        facts.append(many(statistics.states, "state"))
-        if get_detail() is Detail.FULL:
+        facts.append(count_states(statistics.states))
+        if get_detail() is Detail.FULL and not statistics.is_by_diagrams:
             facts.append(many(statistics.transitions, "transition"))
         if statistics.complete:
             facts.append("exhaustive")

@@ -109,6 +109,7 @@ ADAPTATIONS = {
     "symbolic state graph in C": with_amounts,
     "subsystems": with_two_nodes,
     "monitors": with_broadcast,
+    "decision diagrams": str,
 }
 
 

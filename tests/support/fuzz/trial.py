@@ -161,3 +161,5 @@ def _draw_ways(rng, shape, reference):
         yield Way("threads", (str(rng.randrange(10**6)),))
     if rng.random() < 0.1:
         yield Way("large")
+    if rng.random() < 0.25:
+        yield Way("diagrams", ("miniature",) * rng.randrange(2))

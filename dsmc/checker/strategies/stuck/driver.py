@@ -322,7 +322,7 @@ class Driver:
                     note=findings.note,
                 )
                 self.answers[name] = replace(answer, proof=proof, doubt="", is_endless=is_endless)
-            elif method.is_general:
+            elif method.is_general and answer.doubt:  # another one may have decided it in a pause
                 self.answers[name] = replace(answer, doubt=_choose_doubt(outcome, unmet))
 
     def _record_counterexample(self, name: str, found: Counterexample) -> None:

@@ -6,7 +6,7 @@ every order. The monitor of `reliable` keeps only sets, and the graph shrinks as
 No guard reads a monitor, so both systems take the same steps. A way out in this graph is therefore a real
 one, provided that:
 
-1. the monitor's state depends only on the events so far (`_DETERMINISTIC`). One that samples events could
+1. the monitor's state depends only on the events so far (`DETERMINISTIC`). One that samples events could
    find a way out by ignoring one;
 2. the monitor accepts a history only if its observer does, which `reduce.monitors.rewrite` requires of all;
 3. work can make the monitor's condition true for good (`_can_settle`), so that the observer's stays true too.
@@ -33,13 +33,14 @@ from dsmc.checker.strategies.stuck.methods import (
     Task,
 )
 from dsmc.checker.strategies.stuck.state_graph import list_titles, search_reduced
+from dsmc.checker.strategies.stuck.watching import Pause
 from dsmc.engine.stuck import GraphAnswer
 from dsmc.ir import system as y
 from dsmc.reduce.interface import Goal, Reduced, list_names, list_switches
 from dsmc.reduce.plan import SWITCHES, Reductions
 
 #: The kinds of history whose monitors make no choices.
-_DETERMINISTIC = ("saga", "broadcast")
+DETERMINISTIC = ("saga", "broadcast", "commit")
 
 
 class MonitoredGraph(Method):
@@ -51,6 +52,9 @@ class MonitoredGraph(Method):
     #: Whether a state that seems stuck is searched again with finer counts of messages.
     #: It may really be stuck, and the graph with observers, which can show that, should not have to wait.
     refines_counts = False
+
+    def __init__(self, pause: Pause | None = None) -> None:
+        self._pause = pause
 
     def examine(self, task: Task) -> Findings | None:
         """See `Method`."""
@@ -64,7 +68,7 @@ class MonitoredGraph(Method):
 
         machine = LeapingMachine(smaller.system)
         goals = list_goals(smaller.system)
-        graphs = GraphSearch(task.check, machine, goals, presumed=abstraction.presumed)
+        graphs = GraphSearch(task.check, machine, goals, abstraction.presumed, self._pause)
         searched = search_reduced(graphs, task)
         audit = Audit(system, list_switches(smaller.applied), PendingClaims(), (smaller,))
         searched = searched._replace(audits=(audit, *searched.audits))
@@ -82,7 +86,7 @@ class MonitoredGraph(Method):
 
 def reduce_with_monitors(system: y.System, allowed: Reductions, switch: str) -> Reduced | None:
     """Apply deterministic monitors, and the reduction of a switch. Return None unless that one applies."""
-    if any(observer.history.object not in _DETERMINISTIC for observer in system.observers):
+    if any(observer.history.object not in DETERMINISTIC for observer in system.observers):
         return None
     from dsmc.reduce.passes import reduce_system
 
