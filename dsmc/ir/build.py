@@ -173,9 +173,9 @@ def replace_part(whole: x.Expr, path: Sequence[s.Step], part: x.Expr) -> x.Expr:
 
 
 def fields_of(value: x.Expr, case: int = 0) -> tuple[x.Expr, ...]:
-    """The fields of a tuple or record, or of one case of a message."""
+    """The fields of a tuple or record, or of one case of a message or an option."""
     if isinstance(value, x.Make):
         return value.args
-    assert isinstance(value.type, t.Tuple | t.Record | t.Message)
+    assert isinstance(value.type, t.VARIANTS)
     types = t.field_types(value.type, case)
     return tuple(simplify(x.Field(value, case, n, of)) for n, of in enumerate(types))

@@ -79,6 +79,28 @@ invariant low { n <= 2 }
 action drop when n > 0 { n -= 1 }
 invariant divides { 2 div n >= 0 }
 """,
+    "an undefined premise of a quantifier without values": """var d: map<0..2, 0..1> = [k: 1 for k in 0..2]
+action drop { d[0] := 0 }
+invariant earlier { forall i in 0..2: (2 div d[i] > 0 implies forall j in 0..i-1: d[j] < 2 * d[i]) }
+""",
+    "a quantifier over messages as a value": """message Ask(high: bool)
+role A {
+  var n: 0..7 = 0
+  on start { send Ask(true) to self }
+  action count when n < 7 { n += 1 }
+  on Ask(high) { skip }
+}
+invariant absent { (exists m in network: m == Ask(A.n > 3)) == false }
+""",
+    "a torn write within an option": """role Store {
+  buffered log: option<seq<0..1, 2>> = some([])
+  action add when log != none and log?.len < 2 { log := some(log? + [1]) }
+  action flush { sync log }
+  action clear { log := none }
+}
+faults { restart Store at most 1 }
+invariant short { Store.log == none or Store.log?.len < 2 }
+""",
 }
 #: Each counter has 100 states, and they are independent.
 COUNTERS = """role Worker[10] {

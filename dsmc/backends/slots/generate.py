@@ -148,6 +148,8 @@ class _SlotEmitter(Emitter):
         super().__init__(compiler.pool, {}, compiler.functions)
         self._compiler = compiler
         self.layout = compiler.layout
+        #: The locals that stand for some messages of a channel (see `_narrow_channel`).
+        self._selections: set[str] = set()
 
     def count_missing_keys(self, e: x.Expr) -> int | None:
         """Return 0 for a slot or a channel, the number of keys down to the slots for a map, and else None."""
@@ -212,6 +214,11 @@ class _SlotEmitter(Emitter):
 
     def _write_view(self, e: x.Expr) -> str:
         """Return a view for an expression that tells less than the one slot that it reads, or else ""."""
+        if not self._selections.isdisjoint(x.find_usage(e).free):
+            return (
+                ""  # a view keeps its arguments for later, but these messages can be read only once
+            )
+
         match e:
             case x.Apply(Op.BAG_HAS, (message, channel)) if _is_channel(channel, self.layout):
                 function = separate(e, channel, self.functions)
@@ -259,6 +266,7 @@ class _SlotEmitter(Emitter):
         method = "generate_messages" if is_order_free else "select_messages"
 
         domain = x.Local(self.make_name(), binder.domain.type)
+        self._selections.add(domain.name)
         self.locals[domain.name] = f"slots.{method}({self.name_variable(binder.domain)}, ({tests}))"
         return replace(e, binders=(replace(binder, domain=domain), *others))
 

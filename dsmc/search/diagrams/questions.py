@@ -167,6 +167,10 @@ def _split(
         case x.Let(name, x.Lit() as value, body):
             yield from split(x.substitute(body, {name: value}))
         case x.Fold(quantifier, (binder,), body) if quantifier is for_all and is_constant(binder):
+            premise = x.conjunction(list(premises))
+            if not total(premise, {}):
+                # The domain may be empty, and then no other piece would meet the premise's range error.
+                yield (*choices, s.Require(premise), s.Require(x.FALSE))
             choice = s.Pick(binder.name, binder.type, binder.domain)
             yield from split(body, choices=(*choices, choice), premises=(*premises, binder.where))
         case _:
