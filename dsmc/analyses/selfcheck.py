@@ -256,6 +256,8 @@ def selfcheck(
         else:
             if way.is_optional:
                 limits = replace(limits, seconds=min(_PATIENCE, limits.seconds or _PATIENCE))
+            if way.options.engine == DIAGRAMS:
+                limits = replace(limits, states=None)  # it would rule them out
             searched = _prepare(job, way.without) if way.without else plain
             trials[way] = _found(searched, program_of(searched), way, limits, watch)
         return trials[way]

@@ -48,6 +48,6 @@ def _attempt(entry: LogEntry) -> tuple[str, ...]:
     name = f"prepare {entry.description}" if is_preparation else entry.description
     name = f"{entry.variant}: {name}" if entry.variant else name
     engine, states = (s.engine.name, f"{s.states:,}") if s else ("", "")
-    if s and s.is_by_diagrams:
+    if s and s.states >= 10**12:
         states = f"{s.states:.1e}"
     return name, engine, states, f"{entry.seconds:.2f}", entry.outcome

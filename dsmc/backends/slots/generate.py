@@ -215,9 +215,7 @@ class _SlotEmitter(Emitter):
     def _write_view(self, e: x.Expr) -> str:
         """Return a view for an expression that tells less than the one slot that it reads, or else ""."""
         if not self._selections.isdisjoint(x.find_usage(e).free):
-            return (
-                ""  # a view keeps its arguments for later, but these messages can be read only once
-            )
+            return ""  # a view keeps its arguments, but these can be read only once
 
         match e:
             case x.Apply(Op.BAG_HAS, (message, channel)) if _is_channel(channel, self.layout):

@@ -9,7 +9,7 @@ from dsmc.checker.plan.query import DiagramUse, Query
 from dsmc.checker.plan.requests import Announcement, DiagramTurn, Steps, TurnResult
 from dsmc.checker.plan.schedule import SideWorkKind
 from dsmc.checker.plan.side_work import PausedSearch, TurnFindings
-from dsmc.engine.stop import GROWS
+from dsmc.engine.stop import FIRST_FOUND, GROWS
 
 _EARLY_WORK = {
     DiagramUse.ONCE: schedule.TRIAL_DIAGRAM_WORK,
@@ -39,7 +39,7 @@ class DiagramTask:
 
     @property
     def decided(self) -> frozenset[int]:
-        """These, and those for which they have found a witness."""
+        """These, and those for which they have found a run."""
         return self._found.ledger.decided
 
     @property
@@ -50,13 +50,15 @@ class DiagramTask:
     def conclude_alone(self, first: SearchOutcome) -> SearchOutcome | None:
         """Return the outcome for safety, given that of a `first` search, if no further one is needed.
 
-        That is so if the diagrams have decided everything, or have shown that more messages must be merged.
+        That is so if the diagrams have decided enough, or have shown that more messages must be merged.
         """
-        if self.proved and self._undecided <= self._question.probes:
+        if self.decided and self._undecided <= self._question.probes:
             return self.conclude(first.with_stop(""))
+        if self._question.is_ended_by(self._found.ledger.runs):
+            return self.conclude(first.with_stop(FIRST_FOUND))
         growing = self._found.growing
         if growing and self._can_merge and self._can_merge(growing):
-            return replace(first.with_stop(GROWS), growing=growing)
+            return replace(self.conclude(first.with_stop(GROWS)), growing=growing)
         return None
 
     def applies(self, paused: PausedSearch) -> bool:
@@ -71,7 +73,7 @@ class DiagramTask:
             work *= schedule.SYMMETRIC_DIAGRAM_SHARE
         if work >= schedule.LEAST_TURN:
             yield from self.take_turn(work)
-        return TurnFindings(self._found.ledger)
+        return TurnFindings(self._found.ledger, is_hunted=True)
 
     def take_turn(self, work: float) -> Steps[None]:
         """Let the diagrams go on for some work."""

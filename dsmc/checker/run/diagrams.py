@@ -1,8 +1,8 @@
 """Proves the safety properties of a query by decision diagrams, a turn at a time.
 
-A property that some state or step violates or satisfies is *hit*. The diagrams give a witness of a
-`reachable` state, and leave the other runs to the explicit search. After the alarm of a monitor, they start
-again with a finer one.
+A property that some state or step violates or satisfies is *hit*. The diagrams give a run into such a
+state, and leave such a step to the explicit search. If the run to the alarm of a monitor violates nothing,
+they start again with a finer monitor.
 
 An observer can have so many states that it keeps all other properties from a proof. It is then *postponed*:
 the others are decided without it, and afterwards it gets a search of its own. No step reads an observer, so
@@ -12,8 +12,7 @@ the system without it has every run, and every state at rest. Only its range err
 from __future__ import annotations
 
 import math
-from collections.abc import Collection
-from contextlib import suppress
+from collections.abc import Callable, Collection
 
 from dsmc.base.frozen import replace
 from dsmc.base.limits import overtime
@@ -29,7 +28,6 @@ from dsmc.checker.run.incidents import report_failed_proof
 from dsmc.checker.run.monitored_diagrams import MonitoredExploration
 from dsmc.checker.run.proved import PendingClaims
 from dsmc.engine.doubts import Doubt, DoubtKind, ReductionError, blame
-from dsmc.engine.outcome import Run
 from dsmc.engine.stop import catch_stop
 from dsmc.ir import stmt as s
 from dsmc.ir import system as y
@@ -37,26 +35,21 @@ from dsmc.ir.access import head_of, of_property, variables_in
 from dsmc.ir.traversal import remove_assignments
 from dsmc.reduce.interface import UseFinerMonitor, list_switches
 from dsmc.search.diagrams.exploration import GrowthError, HopelessError
-from dsmc.search.diagrams.runs import find_run
 from dsmc.search.diagrams.support import can_decide, find_obstacle
 from dsmc.search.native.binding.diagrams import OutOfWorkError
-from dsmc.traces.lifting.lifter import Lifter
-from dsmc.traces.runs.steps import ReplayError
-from dsmc.traces.runs.validate import validate
 
 #: After this much work, an observer with more than this many states is postponed.
 PATIENCE = 12.0
 COSTLY_STATES = 5_000
 #: The least work for evaluating the properties, which a turn may take beyond its own.
 _LEAST_JUDGING_WORK = 1.0
-#: The most work for one witness.
-_WITNESS_WORK = 4.0
 
 
 class DiagramProver:
-    """The diagrams of one query, which keep their states between turns."""
+    """The diagrams of one query, which keep their states between turns. `announce` gets each new run."""
 
-    def __init__(self, context: QueryContext) -> None:
+    def __init__(self, context: QueryContext, announce: Callable[[Ledger], None]) -> None:
+        self._announce = announce
         self._context = context
         self._query = context.query
         self._system = context.machine.system
@@ -76,7 +69,7 @@ class DiagramProver:
 
     @property
     def ledger(self) -> Ledger:
-        """All its proofs and witnesses so far."""
+        """All its proofs and runs so far."""
         return self._found.ledger
 
     def close(self) -> None:
@@ -102,10 +95,10 @@ class DiagramProver:
             runner.add_warning(report_failed_proof(error))
 
         new = self.ledger.select(self.ledger.decided - earlier)
-        statistics = self._found.statistics if new.entries else None
+        statistics = self._found.statistics if new.proved else None
         if self._search and not self._end:
             statistics = self._search.measure()
-        summary = "" if statistics else self._end
+        summary = "" if statistics else self._end or "starts again"
         self._context.log(
             Reason.DIAGRAMS, measure_cost(began), new, statistics=statistics, prepared=summary
         )
@@ -126,7 +119,7 @@ class DiagramProver:
         return (f"decision diagrams cannot decide {', '.join(declined)}",) if declined else ()
 
     def _proceed(self, request: DiagramTurn) -> None:
-        """Search until the work is used up. A likely violation ends the turn, so that its run comes soon."""
+        """Search until the work is used up, or until the other engines should look for a run."""
         self._wanted = request.properties
         work = request.work
         is_forced = work == math.inf
@@ -134,15 +127,22 @@ class DiagramProver:
         if seconds is not None and not is_forced:
             work = min(work, TIME_SHARE * seconds)
         end = measure_work() + work
-        witnesses = {self._query.facts.names[number] for number in self._query.facts.witnesses}
-        harmless = self._hit | witnesses
+        unexplained = self._list_unexplained()
         try:
-            while not self._end and measure_work() < end and (is_forced or self._hit <= harmless):
+            while not self._end and measure_work() < end:
                 self._advance(self._list_open(), end - measure_work())
+                needs_search = self._list_unexplained() > unexplained and not is_forced
+                if needs_search or self._query.question.is_ended_by(self.ledger.runs):
+                    break
         except HopelessError as error:
             self._end = str(error)
             if isinstance(error, GrowthError):
                 self._found = replace(self._found, growing=error.kinds)
+
+    def _list_unexplained(self) -> set[int]:
+        """Return the properties that seem to be violated, but have no run."""
+        hit = {self._numbers[name] for name in self._hit}
+        return hit - self._query.facts.witnesses - self.ledger.decided
 
     def _list_open(self) -> set[str]:
         properties = (self._system.properties[n] for n in self._wanted - self.ledger.proved)
@@ -171,13 +171,12 @@ class DiagramProver:
         except OutOfWorkError:
             return
 
-        alarms = hits & open_names & self._list_monitored(search)
+        alarms = self._record_runs(search, hits & open_names) & self._list_monitored(search)
         self._false_alarms += sorted(alarms)
         self._hit |= hits - alarms
         if hits & search.part.stop_at:
             self.close()  # a monitor no longer follows its history, or an observer has become needless
         elif exploration.is_complete:
-            self._record_witnesses(search)
             self._record_proofs(search, asked - hits)
         else:
             self._postpone_costly_observer(search, asked - probes)
@@ -218,28 +217,21 @@ class DiagramProver:
 
     # ------------------------------------------------------------ results
 
-    def _record_witnesses(self, search: MonitoredExploration) -> None:
-        """Record a validated run for each `reachable` state, unless a shortest one is needed."""
+    def _record_runs(self, search: MonitoredExploration, hits: set[str]) -> set[str]:
+        """Record and announce a run for each of some properties, if one is found. Return the others."""
         if self._postponed or self._finished:
-            return  # the run would lack the states of an observer
-        machine = search.exploration.machine
+            return hits  # the run would lack the states of an observer
         question = self._query.question
-        wanted = self._wanted - question.probes - question.shortest
-        lifter = Lifter(self._context.machine, search.part, machine)
-        for own_number, prop in enumerate(machine.system.properties):
-            number = self._numbers[prop.name]
-            if not (isinstance(prop, y.Reachable) and number in wanted):
+        for name in sorted(hits, key=self._numbers.__getitem__):
+            number = self._numbers[name]
+            if number in question.probes | question.shortest or question.is_ended_by(
+                self.ledger.runs
+            ):
                 continue
-            with suppress(OutOfWorkError, ReplayError), search.spend(_WITNESS_WORK):
-                if goal := search.questions.select_unlike(
-                    search.exploration.states, prop.expr, wanted=False
-                ):
-                    run = find_run(search.exploration, goal)
-                    validate(machine, own_number, run)  # the goal may have further states
-                    if isinstance(lifted := lifter.lift(run, prop.name), Run):
-                        self._found = self._found.add(
-                            Ledger({number: RunFound(lifted, shortest=False)})
-                        )
+            if run := search.find_run(self._context.machine, name):
+                self._found = self._found.add(Ledger({number: RunFound(run, shortest=False)}))
+                self._announce(self.ledger)
+        return {name for name in hits if self._numbers[name] not in self.ledger.runs}
 
     def _record_proofs(self, search: MonitoredExploration, names: set[str]) -> None:
         """Audit and record what a complete search has proved, and move on to the next postponed observer."""

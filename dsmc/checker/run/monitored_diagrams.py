@@ -8,15 +8,16 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Collection, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
 from dsmc.backends.c.toolchain.tinycc import CompileError
 from dsmc.backends.choices import TooManyChoices
+from dsmc.backends.python.machine import PythonMachine
 from dsmc.base.diagnostics import Mistakes
 from dsmc.base.limits import LimitReached
 from dsmc.base.work import add_work
 from dsmc.checker.run.context import RunState
-from dsmc.engine.outcome import DIAGRAMS, Engine, Statistics
+from dsmc.engine.outcome import DIAGRAMS, Engine, Run, Statistics
 from dsmc.engine.progress import Progress
 from dsmc.engine.stop import Cause, Stop
 from dsmc.ir import system as y
@@ -25,13 +26,20 @@ from dsmc.reduce.passes import reduce_system
 from dsmc.reduce.plan import SWITCHES, Reductions
 from dsmc.search.diagrams.exploration import Exploration, FailingStepError, HopelessError
 from dsmc.search.diagrams.questions import Questions
+from dsmc.search.diagrams.runs import find_run
+from dsmc.search.native.binding.diagrams import OutOfWorkError
 from dsmc.search.native.binding.library import Resource
+from dsmc.traces.lifting.lifter import Lifter
+from dsmc.traces.runs.steps import ReplayError
+from dsmc.traces.runs.validate import validate
 
 #: More false alarms than a guarantee has monitors, so that it keeps its observer.
 _ALL_MONITORS = 16
 #: Another order is tried after this work and whenever that has doubled, and gets this share of it.
 FIRST_RIVAL_WORK = 16.0
 _RIVAL_SHARE = 0.25
+#: The most work for finding one run.
+_RUN_WORK = 4.0
 
 
 def list_all_alarms(observers: Iterable[y.Observer]) -> tuple[str, ...]:
@@ -156,6 +164,18 @@ class MonitoredExploration(Resource):
                 self._adopt(rival)
         finally:
             loser.close()
+
+    def find_run(self, original: PythonMachine, name: str) -> Run | None:
+        """Try to find a validated run of the system without monitors that decides a property."""
+        machine = self.exploration.machine
+        number = [prop.name for prop in machine.system.properties].index(name)
+        with suppress(OutOfWorkError, ReplayError), self.spend(_RUN_WORK):
+            goal = self.questions.select_hit_states(machine.system.properties[number])
+            if goal and (run := find_run(self.exploration, goal)):
+                validate(machine, number, run)  # the goal may have further states
+                lifted = Lifter(original, self.part, machine).lift(run, name)
+                return lifted if isinstance(lifted, Run) else None
+        return None
 
     def measure(self) -> Statistics:
         """Return the size of the set so far. A diagram counts neither transitions nor depth."""

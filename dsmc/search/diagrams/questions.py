@@ -22,6 +22,7 @@ from dsmc.ir.total import total
 from dsmc.search.diagrams.exploration import Exploration
 from dsmc.search.diagrams.learning import Learner
 from dsmc.search.diagrams.steps import FAULTLESS, UNFINISHED, Code, Tag
+from dsmc.search.diagrams.support import can_decide
 from dsmc.search.native.binding.diagrams import FIRST_CONDITION_TAG, StateSet
 
 #: The work (see `base.work`) of compiling one piece of a condition.
@@ -100,17 +101,23 @@ class Questions:
                 return number in exploration.learner.violated
             case y.Fires(_, actions):
                 return not exploration.learner.taken.isdisjoint(actions)
+        return bool(self.select_hit_states(prop))
+
+    def select_hit_states(self, prop: y.Property) -> StateSet:
+        """Return the states so far that may decide a property. There are none if a step decides it."""
+        exploration = self._exploration
+        match prop:
             case y.Invariant(_, condition):
-                return bool(self.select_unlike(exploration.states, condition))
+                return self.select_unlike(exploration.states, condition)
             case y.Reachable(_, condition):
-                return bool(self.select_unlike(exploration.states, condition, wanted=False))
-            case y.Quiescent() | y.NoDeadlock() if not exploration.is_complete:
-                return False  # a state may have steps that are not learnt yet
-            case y.Quiescent(_, condition):
-                return bool(self.select_unlike(self.find_resting(UNFINISHED), condition))
-            case y.NoDeadlock(_, final):
-                return bool(self.select_unlike(self.find_resting(FAULTLESS), final))
-        raise AssertionError(prop)
+                return self.select_unlike(exploration.states, condition, wanted=False)
+            case y.Quiescent(_, condition) if exploration.is_complete:
+                return self.select_unlike(self.find_resting(UNFINISHED), condition)
+            case y.NoDeadlock(_, final) if exploration.is_complete:
+                return self.select_unlike(self.find_resting(FAULTLESS), final)
+        # Until the end, a state may have steps that are not learnt yet.
+        assert can_decide(prop)
+        return self._diagrams.make_set(())
 
     def find_ways_out(self, goal: x.Expr, *, must_settle: bool) -> StateSet | None:
         """Return some states that satisfy a goal, if work leads from every reachable state to one of them.

@@ -1,4 +1,4 @@
-"""Finds a run into some states of a complete exploration. It is seldom a shortest one.
+"""Finds a run into some states of an exploration. It is seldom a shortest one.
 
 Saturation does not know how far apart two states are. But it finds all states from which a goal can be
 reached, and a walk that stays among them cannot get lost.
@@ -19,8 +19,11 @@ _PREFERENCES = (Tag.WORK | Tag.REQUEST, ~Tag.COPY, ~Tag(0))
 _STEP_WORK = 5e-4
 
 
-def find_run(exploration: Exploration, goal: StateSet) -> Run:
-    """Return a run into some reachable states, without faults if there is one. Raises `OutOfWorkError`."""
+def find_run(exploration: Exploration, goal: StateSet) -> Run | None:
+    """Return a run into some states, without faults if there is one. Raises `OutOfWorkError`.
+
+    An incomplete exploration may not know the transitions for any.
+    """
     diagrams = exploration.diagrams
     initial = exploration.make_initial_set()
     # Each stage leads into the one before it, and may take more kinds of step.
@@ -29,8 +32,12 @@ def find_run(exploration: Exploration, goal: StateSet) -> Run:
         if not stages[-1] & initial:
             stages.append(diagrams.find_ancestors(stages[-1], exploration.states, tags))
 
+    starts = stages[-1] & initial
+    if not starts:
+        return None
+
     rng = random.Random(0)  # noqa: S311 - runs must be repeatable
-    path = [(stages[-1] & initial).choose_state(rng.choice)]
+    path = [starts.choose_state(rng.choice)]
     for number in reversed(range(1, len(stages))):
         _walk(exploration, path, stages[number], stages[number - 1], _PREFERENCES[number - 1], rng)
     return Run(tuple(map(exploration.decode_state, path)))

@@ -12,6 +12,7 @@ from dsmc.base.defects import STRICT
 from dsmc.base.plurals import count_states
 from dsmc.checker.api import check, check_program, program_of
 from dsmc.checker.run import diagrams as proving
+from dsmc.checker.strategies.searching import _RULED_OUT
 from dsmc.engine.outcome import Limits
 from dsmc.reduce.plan import NO_REDUCTIONS
 from tests.planted.edits import Edit, Skip
@@ -167,14 +168,21 @@ def test_forcing_them_conflicts_with_such_an_option(spec, run_dsmc, flags):
             "explore while Server.asked < 2",
             "decision diagrams were not used: the spec has `explore while`",
         ),
+        ("model m { explore at most 999 states }", _RULED_OUT),
         ("eventually told { Client.1.told }", "decision diagrams cannot decide told"),
     ],
-    ids=["bound", "liveness"],
+    ids=["bound", "limit", "liveness"],
 )
 def test_a_user_who_forces_them_is_told_what_they_decline(spec, line, note):
-    report = decide(spec, f"{SAFE}{line}\n")
+    (job,) = load(spec(f"{SAFE}{line}\n"))
+    report = check(job, FORCED)
     assert note in report.notes
     assert report.result("asked").word == "holds"
+
+
+def test_the_report_says_that_a_limit_on_states_has_a_price(spec, run_dsmc):
+    done = run_dsmc("check", spec(RETRIES), "--max-states", 2000, "--no-hunt")
+    assert "set a limit on time instead of states" in done.output
 
 
 def test_a_small_check_never_imports_them(spec):
@@ -186,12 +194,22 @@ assert not [name for name in sys.modules if name.startswith(("dsmc.search.diagra
     subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True)
 
 
-def test_a_bug_is_left_to_the_explicit_search(spec):
+def test_a_violation_leaves_the_other_proofs_intact(spec):
     text = RETRIES.replace("FORGETS = false", "FORGETS = true").replace(
         "CLIENTS = 7", "CLIENTS = 2"
     )
     report = decide(spec, text)
     assert words(report) == {"durable": "violated", "finished": "reachable", "finishes": "holds"}
+
+
+def test_a_violation_is_found_before_the_set_is_complete(spec):
+    text = """var n: 0..1000000000 = 0
+fair action count when n < 1000000000 { n += 1 }
+invariant low { n < 40 }
+"""
+    report = decide(spec, text)
+    assert report.result("low").steps == 40
+    assert [entry.decided for entry in report.attempts] == [("low",)]
 
 
 def test_with_a_checkpoint(spec, run_dsmc, tmp_path):

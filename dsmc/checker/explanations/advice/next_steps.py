@@ -25,7 +25,7 @@ from dsmc.frontend.compile import unchosen
 from dsmc.frontend.lower.flow.waits import has_duration
 from dsmc.frontend.prelude.library import is_prelude
 from dsmc.frontend.project import Job
-from dsmc.frontend.repetition import list_repeated_kinds
+from dsmc.frontend.repetition import list_repeated_kinds, list_resent_kinds
 from dsmc.frontend.syntax import ast
 from dsmc.frontend.syntax.trees import inside
 from dsmc.frontend.typecheck.expansion import list_items
@@ -110,11 +110,21 @@ def _advise_on_options(report: Report, options: Options) -> Iterator[str]:
         stores_whole_states = report.statistics.engine.name == "c" and options.store == "exact"
         if stores_whole_states and not options.checkpoint:
             yield "save memory with --store fingerprint"
+    if (
+        report.statistics.cause is Cause.STATE_LIMIT
+        and options.engine == "auto"
+        and _has_retries(report)
+    ):
+        yield "set a limit on time instead of states, which turns off the best search for retries"
     if report.statistics.cause is not Cause.TIME_LIMIT:
         return
 
     if is_symbolic(report) and _took_long(report, _is_explicit_search):
         yield "give all the time to the engine that got further: --engine symbolic"
+
+
+def _has_retries(report: Report) -> bool:
+    return bool(list_resent_kinds(unchosen(report.job)))
 
 
 def _took_long(report: Report, is_selected: Callable[[LogEntry], bool]) -> bool:

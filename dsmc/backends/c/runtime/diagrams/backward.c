@@ -1,6 +1,6 @@
 /* Finds the states of a set that are at rest, and those from which some steps lead to a goal.
  *
- * Both use only known transitions, so the set must be one for which `find_reachable` has ended.
+ * Both use only known transitions, so they are exact only once `find_reachable` has ended.
  * `classes` selects the steps by the bits of their tags.
  */
 #include "diagrams/diagrams.h"
