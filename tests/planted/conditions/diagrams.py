@@ -24,6 +24,14 @@ FAULTS = {
         f"{_STATES}[a range error in a step that is disabled later]",
         Skip("backends.slots.recording", "Recorder._test_pending", "None"),
     ),
+    "diagrams: a view takes no messages that can be read only once": Fault(
+        f"{_STATES}[a quantifier over messages as a value]",
+        Edit("backends.slots.generate", "self._selections.add(domain.name)", "pass"),
+    ),
+    "diagrams: a premise is evaluated even if its quantifier has no values": Fault(
+        f"{_STATES}[an undefined premise of a quantifier without values]",
+        Edit(_QUESTIONS, "if not total(premise, {}):", "if False:"),
+    ),
     "diagrams: an undefined condition is hit": Fault(
         f"{_STATES}[an undefined condition]",
         Edit(

@@ -96,7 +96,7 @@ FAULTS = {
     ),
     "stuck: a monitor in a graph makes no choices": Fault(
         "properties/stuck/test_monitors.py::test_other_monitors_are_declined",
-        Edit(_MONITORED, "observer.history.object not in _DETERMINISTIC", "False"),
+        Edit(_MONITORED, "observer.history.object not in DETERMINISTIC", "False"),
     ),
     "stuck: a monitor in a graph notices a missing delivery": Fault(
         "properties/stuck/test_monitors.py::test_monitors_hide_no_stuck_state",
