@@ -10,6 +10,7 @@ from dsmc.backends.c.toolchain import build
 from dsmc.backends.python.machine import PythonMachine
 from dsmc.engine.judge import expand, judge_states
 from dsmc.ir import system as y
+from dsmc.ir.total import total
 from dsmc.search.diagrams.exploration import Exploration, FailingStepError, GrowthError
 from dsmc.search.diagrams.questions import Questions
 from dsmc.search.diagrams.steps import FAULTLESS, UNFINISHED
@@ -93,6 +94,9 @@ def compare_states(system, most_states=3_000, compiler=""):
         decidable = {n: prop for n, prop in enumerate(system.properties) if can_decide(prop)}
         found = questions.list_hits({prop.name for prop in decidable.values()})
         expected = {prop.name for n, prop in decidable.items() if n in hit}
+        # They may take an undefined goal for a witness, which only costs its proof.
+        goals = (prop for prop in decidable.values() if isinstance(prop, y.Reachable))
+        found -= {prop.name for prop in goals if not total(prop.expr, {})} - expected
         if machine.error in hit:  # no step has failed, so a condition has
             assert found - {system.properties[machine.error].name}, "a range error is missing"
         else:

@@ -181,8 +181,8 @@ def test_a_user_who_forces_them_is_told_what_they_decline(spec, line, note):
 
 
 def test_the_report_says_that_a_limit_on_states_has_a_price(spec, run_dsmc):
-    done = run_dsmc("check", spec(RETRIES), "--max-states", 2000, "--no-hunt")
-    assert "set a limit on time instead of states" in done.output
+    done = run_dsmc("check", spec(RETRIES), "--max-states", 20_000, "--detail", "full")
+    assert "limit the time instead" in done.output
 
 
 def test_a_small_check_never_imports_them(spec):

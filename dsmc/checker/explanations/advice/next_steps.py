@@ -115,7 +115,7 @@ def _advise_on_options(report: Report, options: Options) -> Iterator[str]:
         and options.engine == "auto"
         and _has_retries(report)
     ):
-        yield "set a limit on time instead of states, which turns off the best search for retries"
+        yield "limit the time instead: a limit on states turns off the fastest search for retries"
     if report.statistics.cause is not Cause.TIME_LIMIT:
         return
 
