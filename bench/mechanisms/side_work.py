@@ -113,6 +113,11 @@ MECHANISMS = (
         states=1_000_000,
     ),
     Mechanism(
+        "decision diagrams",
+        {"dsmc.checker.nested.CheckContext.allows_diagrams": False},
+        Case("resent_writes", _SPECS / "resent_writes.dsm", body="expect all hold"),
+    ),
+    Mechanism(
         "resent kinds from the program",
         {"dsmc.checker.plan.variants.unbounded.list_resent_kinds": lambda _: frozenset()},
         Case("six_steps", _SPECS / "six_steps.dsm", body="expect all hold"),
