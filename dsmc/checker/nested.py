@@ -348,14 +348,9 @@ def _reduce_cheaply(request: Request) -> Reductions:
 
 def _reduce_like_parent(request: Request) -> Reductions:
     """Return the user's reductions, to be applied at once if the parent's search has needed them."""
-    reductions = request.options.reductions
-    return (
-        replace(reductions, after=0) if _has_needed_reductions(request.statistics) else reductions
-    )
-
-
-def _has_needed_reductions(parent: Statistics | None) -> bool:
-    return bool(parent and parent.applied and not parent.is_by_diagrams)
+    parent = request.statistics
+    is_large = parent and parent.applied and not parent.is_by_diagrams
+    return replace(request.options.reductions, after=0) if is_large else request.options.reductions
 
 
 def _continue_like_parent(request: Request) -> Reductions:

@@ -29,7 +29,7 @@ class DiagramTask:
         #: The work of a turn that precedes the static reductions, or 0 for none.
         self.early_work = _EARLY_WORK.get(query.diagrams, 0)
         self.kind = SideWorkKind.EARLY_DIAGRAMS if self.early_work else SideWorkKind.LATE_DIAGRAMS
-        #: Its proofs so far, with the size of the last set of states behind them.
+        #: Its proofs and runs so far, with the size of the last set of states behind them.
         self._found = skip_search()
 
     @property
@@ -82,13 +82,11 @@ class DiagramTask:
         self._found = result.found
         self._undecided -= self.decided
         if self._question.error in self.proved:
-            yield Announcement(
-                self._found
-            )  # without range errors, no later search can void the proofs
+            # Without range errors, no later search can void the proofs.
+            yield Announcement(self._found)
 
     def conclude(self, found: SearchOutcome) -> SearchOutcome:
-        """Add the proofs to the outcome of the searches, whose doubts do not touch them."""
+        """Add their findings to the outcome of the searches, whose doubts do not touch them."""
         found = replace(found, notes=(*found.notes, *self._found.notes))
-        return totals.prefer_proof(
-            found.add(self._found.ledger), self._found if self.proved else None
-        )
+        proof = self._found if self.proved else None
+        return totals.prefer_proof(found.add(self._found.ledger), proof)
