@@ -206,12 +206,15 @@ class DiagramProver:
         exploration = search.exploration
         if exploration.diagrams.work < PATIENCE or self._finished:
             return
+        error = self._query.facts.names[self._query.question.error]
+        # A monitor that runs in Python is an observer too, with the same properties but another variable.
+        original_variables = {one.properties: one.variable for one in self._system.observers}
         for observer in exploration.system.observers:
-            error = self._query.facts.names[self._query.question.error]
+            variable = original_variables[observer.properties]
             holds_up_others = bool(asked - {*observer.properties, error})
             is_costly = exploration.levels.count_values((observer.variable,)) > COSTLY_STATES
-            if holds_up_others and is_costly and not _is_read(self._system, observer.variable):
-                self._postponed.append(observer.variable)
+            if holds_up_others and is_costly and not _is_read(self._system, variable):
+                self._postponed.append(variable)
                 self.close()
                 return
 

@@ -237,10 +237,45 @@ invariant plain { network.len <= 4 }
 """
 
 
-def test_a_costly_observer_goes_on_alone(spec, monkeypatch):
+STORE = """history tx: transactions<0..1, 0..2> = 0
+var rows: map<0..1, 0..2> = [k: 0 for k in 0..1]
+role Client[2] {
+  process {
+    tx.begin
+    atomic { tx.write(self.index, self.index + 1); rows[self.index] := self.index + 1 }
+    tx.commit
+  }
+}
+invariant plain { rows[0] < 2 }
+"""
+
+
+@pytest.fixture
+def costly_observers(monkeypatch):
     monkeypatch.setattr(proving, "PATIENCE", 0)
     monkeypatch.setattr(proving, "COSTLY_STATES", 0)
     monkeypatch.setattr("dsmc.search.diagrams.exploration.FIRST_ATTEMPT_WORK", 1e-5)
+
+
+@pytest.mark.usefixtures("costly_observers")
+def test_a_costly_monitor_of_rows_is_postponed_only_once(spec, monkeypatch):
+    searched = []
+    begin = proving.DiagramProver._begin
+
+    def record(self, open_names):
+        search = begin(self, open_names)
+        searched.append(len(search.part.system.observers))
+        assert len(searched) <= 3, "the search starts again and again"
+        return search
+
+    monkeypatch.setattr(proving.DiagramProver, "_begin", record)
+    report = decide(spec, f"{STORE}guarantee serializable_effects(tx, rows)\n")
+    assert set(words(report).values()) == {"holds"}
+    assert searched == [1, 0, 1]
+
+
+@pytest.mark.usefixtures("costly_observers")
+def test_a_costly_observer_goes_on_alone(spec, monkeypatch):
     audited = []
     audit = proving.DiagramProver._audit
 
