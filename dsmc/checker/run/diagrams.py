@@ -243,6 +243,8 @@ class DiagramProver:
         # If an observer may give up on some history, that its guarantee was never violated proves nothing.
         known = numbers | self.ledger.proved
         numbers -= {number for number, gives_up in question.inconclusive if gives_up not in known}
+        # An unproved guarantee may have lacked its observer here, which then had no chance to give up.
+        numbers -= {gives_up for number, gives_up in question.inconclusive if number not in known}
         self._hit |= {
             name for name in names if self._numbers[name] not in {*numbers, question.error}
         }

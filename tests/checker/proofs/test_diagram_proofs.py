@@ -290,6 +290,23 @@ def test_a_costly_observer_goes_on_alone(spec, monkeypatch):
     assert 1 in audited
 
 
+def test_nothing_is_proved_about_an_observer_that_was_left_out(spec, monkeypatch):
+    """The search after a violation lacks that observer, so it cannot tell whether that gives up."""
+    monkeypatch.setattr("dsmc.search.diagrams.exploration.FIRST_ATTEMPT_WORK", 1e-5)
+    text = """history sent: broadcast<0..1>
+var n: 0..1000 = 0
+fair action count when n < 1000 { n += 1 }
+role Peer { on start { sent.send(0); sent.deliver(0); sent.deliver(0) } }
+guarantee no_duplication(sent)
+invariant plain { n <= 1000 }
+"""
+    report = decide(spec, text)
+    assert words(report) == {"no_duplication": "violated", "plain": "holds"}
+    (turn,) = list_turns(report)
+    assert "plain" in turn.decided
+    assert "sent.no_duplication?" not in turn.decided
+
+
 _LEARNING = "search.diagrams.learning"
 _QUESTIONS = "search.diagrams.questions"
 #: Each would prove a false property.
