@@ -29,6 +29,8 @@ class DiagramTask:
         #: The work of a turn that precedes the static reductions, or 0 for none.
         self.early_work = _EARLY_WORK.get(query.diagrams, 0)
         self.kind = SideWorkKind.EARLY_DIAGRAMS if self.early_work else SideWorkKind.LATE_DIAGRAMS
+        #: The least work of the next turn in a pause.
+        self._least_work = schedule.LONG_DIAGRAM_WORK if query.diagrams is DiagramUse.EARLY else 0
         #: Its proofs and runs so far, with the size of the last set of states behind them.
         self._found = skip_search()
 
@@ -68,6 +70,8 @@ class DiagramTask:
 
     def run(self, paused: PausedSearch, work: float) -> Steps[TurnFindings]:
         """See `SideTask`."""
+        work = max(work, self._least_work)
+        self._least_work = 0
         part = paused.attempt.part
         if part and part.hints.symmetric and not self.early_work:
             work *= schedule.SYMMETRIC_DIAGRAM_SHARE
