@@ -20,6 +20,8 @@ TYPES = {
     "u64": c.U64,
     "i64": c.I64,
     "double": c.DOUBLE,
+    "node": c.U32,
+    "responder": c.RESPONDER_CALLBACK,
     "observer_callback": c.OBSERVER_CALLBACK,
     "stop_check": c.STOP_CALLBACK,
 }

@@ -102,7 +102,8 @@ def test_random_subsystems_agree_with_the_interpreter(run, spec):
 @pytest.mark.not_in_ci("False")
 @pytest.mark.parametrize("is_strict", [False, True])
 def test_many_correct_sagas_are_proved_one_at_a_time(run, is_strict):
-    report = run(SAGA, "ORDERS=5", fail_on_caveats=is_strict)
+    # The limit rules out decision diagrams, which would come first.
+    report = run(SAGA, "ORDERS=5", fail_on_caveats=is_strict, limits=Limits(states=10**7))
     result = report.result("all_or_compensated_at_rest")
     assert (result.word, result.excuses, result.excuse_doubt) == ("holds", (), "")
     assert list_methods(report)[-1] == "state graph of one subsystem"

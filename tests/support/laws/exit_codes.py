@@ -65,6 +65,8 @@ def derive_exit_code(model, report, *, is_strict):
         wanted = find_wanted_verdict(model, prop["name"])
         if owner := prop.get("reading_of"):
             wanted = "holds" if find_wanted_verdict(model, owner) == "holds" else None
+        elif wanted is None and prop["verdict"] == "violated":
+            codes.add(FAILED)  # no other model accounts for this further violation
         if wanted and prop["verdict"] != wanted:
             codes.add(UNKNOWN if prop["verdict"] == "unknown" else FAILED)
         if prop["vacuity"] and prop["vacuity"]["whole"] and not (owner or prop.get("excuses")):

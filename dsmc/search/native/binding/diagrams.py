@@ -313,7 +313,7 @@ class Diagrams(Resource):
         self._library.upgrade()
         self._post()
         with self._interrupts:
-            result: int = getattr(self._library, f"dsmc_diagrams_{name}")(self._handle, *arguments)
+            result: int = getattr(self._library, name)(self._handle, *arguments)
         if self._error:
             raise self._error
         return library.require_nonnegative(result)
@@ -327,7 +327,7 @@ class Diagrams(Resource):
         sets = list(self._sets.values())
         roots = (U32 * len(sets))(*(states._node for states in sets))
         self._edges.clear()
-        live_words = self._call("collect", roots, len(sets))
+        live_words = self._call("dsmc_diagrams_collect", roots, len(sets))
         for states, node in zip(sets, roots, strict=True):
             states._node = node
         least = FIRST_NODE_LIMIT if has_progressed else 2 * self._mail.node_limit
@@ -349,11 +349,13 @@ class Diagrams(Resource):
         """Return the set of some states, each of which has a value for each level."""
         result = self._track(0)
         for state in states:
-            result |= self._track(self._call("make_set", (U32 * len(state))(*state)))
+            result |= self._track(self._call("dsmc_diagrams_make_set", (U32 * len(state))(*state)))
         return result
 
     def _combine(self, operation: _SetOperation, first: StateSet, second: StateSet) -> StateSet:
-        return self._track(self._call("combine", operation, first._node, second._node))
+        return self._track(
+            self._call("dsmc_diagrams_combine", operation, first._node, second._node)
+        )
 
     def _read_edges(self, node: int) -> dict[int, int]:
         if node not in self._edges:
@@ -371,7 +373,7 @@ class Diagrams(Resource):
         """
         while True:
             before = states
-            states = self._track(self._call("reach", before._node, learns))
+            states = self._track(self._call("dsmc_diagrams_reach", before._node, learns))
             is_complete = not self._mail.is_paused
             if is_complete or self.is_out_of_work or self.has_range_error:
                 return states, is_complete
@@ -381,21 +383,23 @@ class Diagrams(Resource):
 
     def learn_condition(self, states: StateSet, group: int) -> None:
         """Learn the transitions of a group of conditions within a set. Raises `OutOfWorkError`."""
-        self._complete("learn_condition", states, group)
+        self._complete("dsmc_diagrams_learn_condition", states, group)
 
     def apply(self, states: StateSet, tag: int) -> StateSet:
         """Return where the known transitions with a tag lead from a set. Raises `OutOfWorkError`."""
-        return self._complete("apply", states, tag)
+        return self._complete("dsmc_diagrams_apply", states, tag)
 
     def find_resting(self, reachable: StateSet, tags: int) -> StateSet:
         """Return the states that no step with one of some tags changes. Raises `OutOfWorkError`."""
-        return self._complete("find_resting", reachable, tags)
+        return self._complete("dsmc_diagrams_find_resting", reachable, tags)
 
     def find_ancestors(self, goal: StateSet, reachable: StateSet, tags: int) -> StateSet:
         """Return the states from which any number of such steps lead to a subset. Raises `OutOfWorkError`."""
         while True:
             before = goal
-            goal = self._track(self._call("find_ancestors", before._node, reachable._node, tags))
+            goal = self._track(
+                self._call("dsmc_diagrams_find_ancestors", before._node, reachable._node, tags)
+            )
             if not self._mail.is_paused:
                 return goal
             if self.is_out_of_work:
@@ -411,25 +415,25 @@ class Diagrams(Resource):
         self.order = tuple(order)
         self.state = array("I", [UNKNOWN] * len(order))
         self._mail.state, _ = self.state.buffer_info()
-        self._call("arrange", (U32 * len(order))(*order), len(order))
+        self._call("dsmc_diagrams_arrange", (U32 * len(order))(*order), len(order))
 
     def save(self, states: StateSet) -> Size:
         """Make a set that is not empty the saved one, and measure it."""
         count = DOUBLE()
-        edges = self._call("save", states._node, ctypes.byref(count))
+        edges = self._call("dsmc_diagrams_save", states._node, ctypes.byref(count))
         return Size(int(count.value), edges)
 
     def sift(self) -> list[int]:
         """Return an order in which the saved set is smaller. It stops improving at the limit on work."""
         order = (U32 * len(self.order))()
         node_limit, self._mail.node_limit = self._mail.node_limit, MAX_WORD  # it makes no nodes
-        self._call("sift", order)
+        self._call("dsmc_diagrams_sift", order)
         self._mail.node_limit = node_limit
         return list(order)
 
     def load(self) -> StateSet:
         """Return the saved set. The levels must be in its order, and any further ones get the value 0."""
-        return self._track(self._call("load"))
+        return self._track(self._call("dsmc_diagrams_load"))
 
     def anneal(
         self,
@@ -444,6 +448,13 @@ class Diagrams(Resource):
         described = (U32 * len(words))(*words)
         schedule = (U32 * len(temperatures))(*temperatures)
         self._call(
-            "anneal", result, len(order), described, len(spans), schedule, len(schedule), seed
+            "dsmc_diagrams_anneal",
+            result,
+            len(order),
+            described,
+            len(spans),
+            schedule,
+            len(schedule),
+            seed,
         )
         return list(result)
