@@ -41,7 +41,7 @@ CORRECTED_CONDITIONS = (
     "D811: one kind of repeat is discarded at a time",
     "D881: a loop reads its set one step early",
     "D865: a loop reads its keys one step early",
-    "D865: named rows excuse a half in a named session",
+    "D865: named rows excuse a half in a fixed session",
     "doubts: each kind is tried alone",
 )
 

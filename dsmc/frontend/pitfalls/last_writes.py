@@ -61,6 +61,11 @@ def has_local_transactions(program: Program, history: str) -> bool:
     return not any(_Paths(history, code).has_foreign_write for code in code_of(program))
 
 
+def has_one_session(program: Program, history: str) -> bool:
+    """Return whether all code uses one session that cannot change, as `tx[self]`. Needs: no procedures."""
+    return _has_fixed_session(history, tuple(st for code in code_of(program) for st in code))
+
+
 def _add_to_code(history: str, code: s.Block, *, is_local: bool) -> s.Block:
     if is_local:
         code = rewrite_block(code, partial(_split_last_iteration, history))

@@ -107,7 +107,7 @@ FAULTS = {
     ),
     "D865: named rows excuse every half": Fault(
         f"{_DROPPED}rows_do_not_excuse_a_half_that_their_reading_misses[overwritten]",
-        Edit("frontend.pitfalls.recovery", "elif can_crash:", "elif False:"),
+        Edit("frontend.pitfalls.recovery", "elif can_crash and ", "elif False and "),
     ),
     "D881: the steps of a thread commute": Fault(
         f"{_DROPPED}iterations_commute_only_within_one_step[thread]",
@@ -153,13 +153,9 @@ FAULTS = {
         f"{_DROPPED}a_fixed_session_shows_its_last_write[cleared before the commit]",
         Edit(_LAST_WRITES, " and not self._has_fixed_session", ""),
     ),
-    "D865: named rows excuse a half in a named session": Fault(
-        f"{_DROPPED}rows_do_not_excuse_a_half_in_a_named_session[variable-late undo]",
-        Edit(
-            "frontend.pitfalls.recovery",
-            "elif can_crash:",
-            "elif can_crash and has_local_transactions(procs(written), history):",
-        ),
+    "D865: named rows excuse a half in a fixed session": Fault(
+        f"{_DROPPED}rows_do_not_excuse_a_half_in_a_fixed_session[late undo]",
+        Skip(_LAST_WRITES, "has_one_session", "False"),
     ),
     "doubts: each kind is tried alone": Fault(
         f"{_DROPPED}a_violation_may_need_two_kinds_of_doubt[both]",

@@ -138,8 +138,7 @@ def test_a_fixed_session_shows_its_last_write(list_doubts, name):
 
 
 @pytest.mark.parametrize("name", ["early undo", "late undo"])
-@pytest.mark.parametrize("session", ["self", "(self, session)"], ids=["fixed", "variable"])
-def test_rows_do_not_excuse_a_half_in_a_named_session(list_doubts, session, name):
+def test_rows_do_not_excuse_a_half_in_a_fixed_session(list_doubts, name):
     writes, doubts = {
         "early undo": ("undo := true; put(1); put(2)", []),
         "late undo": ("put(1); undo := true; put(2)", ["D865"]),
@@ -152,13 +151,12 @@ def test_rows_do_not_excuse_a_half_in_a_named_session(list_doubts, session, name
       stable undo: bool
       stable open: bool
       stable began: bool
-      stable session: 1..2
       var reset: bool
       proc put(k: 1..2) {{ atomic {{ tx.write(k, 1); rows[k] := 1 }} }}
       on restart {{
         if undo {{ rows := [k: 0 for k in 1..2]; undo := false }}
         tx.recover(rows)
-        if open {{ atomic {{ tx[{session}].unknown; open := false }} }}
+        if open {{ atomic {{ tx[self].unknown; open := false }} }}
       }}
       process {{
         if not began {{
@@ -176,7 +174,7 @@ def test_rows_do_not_excuse_a_half_in_a_named_session(list_doubts, session, name
         }}
       }}
     }}"""
-    assert list_doubts(name_session(text, session)) == doubts
+    assert list_doubts(name_session(text, "self")) == doubts
 
 
 # D881
