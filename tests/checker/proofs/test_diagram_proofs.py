@@ -353,7 +353,7 @@ def test_the_audit_catches_a_defect(spec, monkeypatch, name):
         """message Ask
 role A {
   var seen: 0..2 = 0
-  on start { send Ask to self }
+  timeout again when seen < 2 { seen := 0; send Ask to self }
   on Ask { seen := min(seen + 1, 2) }
 }
 faults { duplicate Ask }

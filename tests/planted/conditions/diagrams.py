@@ -13,12 +13,8 @@ FAULTS = {
         Edit(_EXPLORATION, " and not self.learner.changed_constants", ""),
     ),
     "diagrams: a range error ends the search": Fault(
-        f"{_STATES}[a range error]",
-        Edit(
-            _EXPLORATION,
-            "if self.learner.has_range_error or self.diagrams.has_range_error:",
-            "if False:",
-        ),
+        f"{_STATES}[a range error in a step that is disabled later]",
+        Edit("search.diagrams.learning", "|= recording.failed_way is not None", "|= False"),
     ),
     "diagrams: a disabled step can have a range error": Fault(
         f"{_STATES}[a range error in a step that is disabled later]",
