@@ -64,11 +64,12 @@ class CheckContext(Frozen):
     @property
     def allows_diagrams(self) -> bool:
         """Whether decision diagrams may be used. A limit on states or a choice of search rules them out."""
+        if self.suggests_diagrams:
+            return True  # the limit of a review is meant for the other engines
         options = self.options
         suits_engine = options.engine in ("auto", DIAGRAMS) or self.is_engine_open
         is_tuned = options.config.fingerprints or options.config.depth_first or options.cluster
-        # A review has a limit of its own, which is meant for the other engines.
-        return self.suggests_diagrams or (suits_engine and not (is_tuned or options.limits.states))
+        return suits_engine and not (is_tuned or options.limits.states)
 
     def ask_survey(
         self,

@@ -280,7 +280,8 @@ class _SlotEmitter(Emitter):
 
 
 def _has_fewer_values(first: t.Type, second: t.Type) -> bool:
-    size, other_size = t.size(first), t.size(second)
+    size = t.size(first)
+    other_size = t.size(second)
     return size is not None and (other_size is None or size < other_size)
 
 

@@ -35,7 +35,8 @@ from dsmc.ir.traversal import rewrite_block
 #: The kind of a mark that stands for a place between two statements. Its text is a number.
 _PLACE = own("place")
 #: The facts of a path on which the code has begun a transaction, or has none. Any other fact is a place.
-_OPEN, _CLOSED = "open", "closed"
+_OPEN = "open"
+_CLOSED = "closed"
 
 
 def add_readiness(history: str, program: Program) -> Program:
